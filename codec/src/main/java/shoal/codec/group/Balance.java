@@ -3,13 +3,15 @@ package shoal.codec.group;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * A leader's load balancing. After each batch it moves the shares towards equal computing times. A helper sits out for a while when its share
- * becomes tiny, or when the group is slower than the leader alone. Decoding and prefill each need an instance, since memory and latency
+ * becomes tiny, or when the group is slower than the leader alone. {@link Savings} bounds what trying it costs. Decoding and prefill each need an instance, since memory and latency
  * bound the first, and arithmetic and bandwidth the second.
  */
 public final class Balance {
@@ -25,15 +27,23 @@ public final class Balance {
     /** Single times are noisy, so the median of this many stands for the leader alone. */
     private static final int ALONE_SAMPLES = 3;
 
+    /** The leader is timed anew after so many windows at first, and at most: its machine may have been busy with a download. */
+    private static final int FIRST_WINDOWS = 2;
+
+    private static final int MOST_WINDOWS = 64;
+
+    /** A group may lose this part of a window before it is suspended. */
+    private static final double ALLOWANCE = 1 / 8.0;
+
     /**
      * @param step how far one batch moves the shares, 0..1
      * @param window how many batches decide whether the group pays
      * @param warmUp how many first batches are not judged, since their code is still interpreted
-     * @param probes how many first batches the leader may compute alone, to learn its own speed
+     * @param probes how many batches in a row the leader may compute alone, to learn its own speed
      */
     public record Tempo(double step, int window, int warmUp, int probes) {
         public static final Tempo DECODING = new Tempo(0.15, 16, 16, 2 * ALONE_SAMPLES);
-        public static final Tempo PREFILL = new Tempo(0.5, 3, 1, 0);
+        public static final Tempo PREFILL = new Tempo(0.5, 3, 1, 2);
     }
 
     /**
@@ -61,6 +71,9 @@ public final class Balance {
     /** The leader's measured time over the extrapolated one. It carries over to batches of other sizes, such as drafts. */
     private final Deque<Double> corrections = new ArrayDeque<>();
 
+    private final Savings savings;
+    private long dividedNanos;
+    private int windowsBetweenProbes = FIRST_WINDOWS;
     private int sinceAlone;
     private int seen;
     private int probes;
@@ -74,6 +87,7 @@ public final class Balance {
         this.tempo = tempo;
         this.forced = forced;
         probes = forced ? 0 : tempo.probes();
+        savings = new Savings(ALLOWANCE * tempo.window());
         shares = new double[deal.members()];
         resting = new boolean[deal.members()];
         restEnds = new long[deal.members()];
@@ -91,13 +105,28 @@ public final class Balance {
 
     /** The same. @param comparable whether {@link #alone} would be told its time */
     public Division divide(long nowNanos, boolean comparable) {
+        long passed = nowNanos - dividedNanos;
+        dividedNanos = nowNanos;
+        if (savings.isSuspended()) {
+            // Rests wait meanwhile, so that the next trial is without the weakest helper.
+            Arrays.setAll(restEnds, rank -> restEnds[rank] + passed);
+            return Division.alone(deal);
+        }
+        if (!forced && sinceAlone > windowsBetweenProbes * tempo.window()) {
+            windowsBetweenProbes = Math.min(MOST_WINDOWS, 4 * windowsBetweenProbes);
+            probeAgain();
+        }
         if (comparable && probes > 0 && aloneCosts.size() < ALONE_SAMPLES) {
             probes--;
             return Division.alone(deal);
         }
         var used = new ArrayList<Integer>();
         for (int rank = 1; rank < deal.members(); rank++) {
-            resting[rank] &= nowNanos - restEnds[rank] < 0;
+            if (resting[rank] && nowNanos - restEnds[rank] >= 0) {
+                resting[rank] = false;
+                // What the others gained without it must not count for it.
+                recent.clear();
+            }
             used.add(resting[rank] ? 0 : Math.max(1, (int) Math.round(shares[rank])));
         }
         return new Division(deal, used);
@@ -118,32 +147,68 @@ public final class Balance {
                         / counted.stream().mapToDouble(Judged::nanos).sum();
     }
 
-    /** The leader has computed a batch alone. That checks the extrapolation, which misleads where members share cores or memory. */
+    /**
+     * The leader has computed a batch alone. That checks the extrapolation, which misleads where members share cores or memory.
+     *
+     * @param size its tokens; 0 if its time cannot be compared with others'
+     */
     public void alone(long nanos, int size) {
-        keep(aloneCosts, (double) nanos / size, ALONE_SAMPLES);
-        sinceAlone = 0;
+        savings.repay(nanos);
+        if (size > 0) {
+            keep(aloneCosts, (double) nanos / size, ALONE_SAMPLES);
+            sinceAlone = 0;
+        }
     }
 
-    /** @param cold whether the members' JIT compilers may still be at work; the group is not judged then */
+    /** Throw-away tokens have warmed the group up, so it may be faster than it was. */
+    public void warmed() {
+        savings.forgive();
+    }
+
+    /** @param cold whether the members' JIT compilers may still be at work; no helper is blamed for a loss then */
     public void together(Sample sample, boolean cold, long nowNanos) {
         if (seen++ > 0) {
             equalise(sample, nowNanos);
         }
-        if (seen <= tempo.warmUp()) {
+        double alone = aloneNanos(sample);
+        boolean overdrawn = savings.isOverdrawnBy(sample.nanos(), alone);
+        boolean warm = seen > tempo.warmUp();
+        if (warm) {
+            sinceAlone += sample.size() > 0 ? 1 : 0;
+            keep(recent, new Judged(Math.max(1, sample.nanos()), alone), tempo.window());
+        }
+        boolean judged = warm && !cold && recent.size() == tempo.window();
+        if (forced || !overdrawn && !judged) {
             return;
+        } else if (!overdrawn && gain() >= 1) {
+            shortenRests(sample.division());
+        } else if (sinceAlone > tempo.window() && !aloneCosts.isEmpty()) {
+            // The leader may have been timed at a shorter context, or while its machine was quieter.
+            corrections.clear();
+            recent.clear();
+            probeAgain();
+        } else {
+            savings.lost(overdrawn);
+            if (warm && !cold) {
+                rest(weakest(sample.division()), nowNanos);
+            }
         }
-        sinceAlone += sample.size() > 0 ? 1 : 0;
-        double alone = sample.aloneNanos();
-        if (sample.size() > 0 && !aloneCosts.isEmpty()) {
-            alone = Math.min(alone, median(aloneCosts) * sample.size());
-            keep(corrections, alone / Math.max(1, sample.aloneNanos()), ALONE_SAMPLES);
-        } else if (corrections.size() == ALONE_SAMPLES) {
-            alone *= median(corrections);
+    }
+
+    /** What the leader would have taken for a batch that the group computed. */
+    private double aloneNanos(Sample sample) {
+        if (sample.size() == 0 || aloneCosts.isEmpty()) {
+            return sample.aloneNanos() * (corrections.isEmpty() ? 1 : median(corrections));
         }
-        keep(recent, new Judged(Math.max(1, sample.nanos()), alone), tempo.window());
-        if (recent.size() == tempo.window() && !forced && !cold) {
-            judge(sample.division(), nowNanos);
-        }
+        double alone = Math.min(sample.aloneNanos(), median(aloneCosts) * sample.size());
+        keep(corrections, alone / Math.max(1, sample.aloneNanos()), ALONE_SAMPLES);
+        return alone;
+    }
+
+    private void probeAgain() {
+        aloneCosts.clear();
+        sinceAlone = 0;
+        probes = tempo.probes();
     }
 
     private void equalise(Sample sample, long nowNanos) {
@@ -168,24 +233,20 @@ public final class Balance {
         }
     }
 
-    private void judge(Division division, long nowNanos) {
-        double gain = gain();
-        int weakest = 0;
+    private void shortenRests(Division division) {
         for (int rank = 1; rank < deal.members(); rank++) {
-            if (division.takesPart(rank)) {
-                weakest = weakest == 0 || keptPart(rank) < keptPart(weakest) ? rank : weakest;
-                nextRest[rank] = gain >= CLEARLY && keptPart(rank) > 0.75 ? FIRST_REST_NANOS : nextRest[rank];
+            if (division.takesPart(rank) && keptPart(rank) > 0.75 && gain() >= CLEARLY) {
+                nextRest[rank] = FIRST_REST_NANOS;
             }
         }
-        if (gain < 1 && sinceAlone > tempo.window() && !aloneCosts.isEmpty()) {
-            // The leader may have been timed at a shorter context, or while its machine was quieter.
-            aloneCosts.clear();
-            corrections.clear();
-            recent.clear();
-            probes = 2 * ALONE_SAMPLES;
-        } else if (gain < 1) {
-            rest(weakest, nowNanos);
-        }
+    }
+
+    private int weakest(Division division) {
+        return IntStream.range(1, deal.members())
+                .filter(division::takesPart)
+                .boxed()
+                .min(Comparator.comparingDouble(this::keptPart))
+                .orElseThrow();
     }
 
     private double keptPart(int rank) {
@@ -208,6 +269,6 @@ public final class Balance {
     }
 
     private static double median(Deque<Double> values) {
-        return values.stream().sorted().toList().get(values.size() / 2);
+        return values.stream().sorted().toList().get((values.size() - 1) / 2);
     }
 }

@@ -8,7 +8,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A leader and its helpers generate tokens in virtual time. */
 class BalanceTest {
@@ -24,6 +27,9 @@ class BalanceTest {
     private Division division = Division.alone(THREE);
     private long exchangeNanos = 5 * MILLI;
     private int stallsInHundred;
+
+    /** What the second helper's link adds. */
+    private long farNanos;
 
     /** Members that share cores slow each other down. */
     private int crowding = 1;
@@ -42,9 +48,7 @@ class BalanceTest {
             division = balance.divide(now, size > 0);
             if (division.isAlone()) {
                 now += wholeNanos[0];
-                if (size > 0) {
-                    balance.alone(wholeNanos[0], 1);
-                }
+                balance.alone(wholeNanos[0], size);
                 continue;
             }
             var own = new ArrayList<Long>();
@@ -55,8 +59,10 @@ class BalanceTest {
                         * division.share(rank)
                         / Deal.WHOLE));
             }
-            long took =
-                    Collections.max(own) + exchangeNanos + (noise.nextInt(100) < stallsInHundred ? 1000 * MILLI : 0);
+            long took = Collections.max(own)
+                    + (division.takesPart(2) ? farNanos : 0)
+                    + exchangeNanos
+                    + (noise.nextInt(100) < stallsInHundred ? 1000 * MILLI : 0);
             now += took;
             balance.together(new Balance.Sample(division, own, took, crowding * wholeNanos[0], size), cold, now);
         }
@@ -65,7 +71,7 @@ class BalanceTest {
 
     @Test
     void aMachineThatBecomesSlowGetsFewerRowsThenNoneAndComesBack() {
-        generate(50);
+        generate(200);
         assertEquals(108, generate(50), 3);
 
         wholeNanos[2] *= 2;
@@ -124,11 +130,50 @@ class BalanceTest {
     }
 
     @Test
-    void aColdGroupGetsTimeToWarmUp() {
+    void aColdGroupCostsLittleAndComesBackOnceItIsWarm() {
         cold = true;
         exchangeNanos = 400 * MILLI;
-        generate(10);
-        assertEquals(503, generate(200), 5);
+        assertEquals(300, generate(200), 10);
+        assertTrue(division.isAlone());
+        cold = false;
+        exchangeNanos = 5 * MILLI;
+        balance.warmed();
+        assertEquals(108, generate(20), 3);
+    }
+
+    /** Every rest is over by the next question, so the clock alone would have each of them pay for a trial. */
+    @ParameterizedTest
+    @CsvSource({"false, 24", "true, 3", "true, 1"})
+    void aUserWhoAsksNowAndThenLosesLittleToAnyGroup(boolean prompts, int batches) {
+        for (int seed = 0; seed < 100; seed++) {
+            var dice = new Random(seed * 0x9e3779b97f4a7c15L);
+            balance = new Balance(THREE, prompts ? Balance.Tempo.PREFILL : Balance.Tempo.DECODING, false);
+            exchangeNanos = dice.nextLong(600 * MILLI);
+            crowding = dice.nextInt(1, 4);
+            cold = dice.nextBoolean();
+            double millis = 0;
+            for (int question = 0; question < 300; question++) {
+                millis += generate(batches) / 300;
+                now += 600_000 * MILLI;
+            }
+            assertTrue(millis < 1.035 * 300, "seed " + seed + ": " + millis + " ms");
+        }
+    }
+
+    @Test
+    void aLeaderThatWasTimedDuringADownloadIsTimedAgain() {
+        crowding = 4;
+        IntStream.range(0, 3).forEach(_ -> balance.alone(900 * MILLI, 1));
+        generate(100);
+        assertEquals(300, generate(1000), 15);
+    }
+
+    @Test
+    void aGroupThatLosesThroughOneHelperGoesOnWithTheOther() {
+        farNanos = 500 * MILLI;
+        wholeNanos[2] *= 2;
+        generate(3000);
+        assertEquals(185, generate(3000), 15);
     }
 
     @Test
