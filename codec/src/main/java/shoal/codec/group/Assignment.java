@@ -13,9 +13,17 @@ import shoal.codec.base.NodeId;
  * @param file the pieces root of the file that has the layers
  * @param members by rank; the first one runs the stage in the pipeline
  * @param forced as in {@link Balance}
+ * @param serves matters only to the leader
  */
 public record Assignment(
-        Hash256 file, String name, long size, LayerRange layers, List<Contact> members, Deal deal, boolean forced) {
+        Hash256 file,
+        String name,
+        long size,
+        LayerRange layers,
+        List<Contact> members,
+        Deal deal,
+        boolean forced,
+        Serves serves) {
     public static final int MAX_NAME_BYTES = 255;
 
     public Assignment {
@@ -28,6 +36,16 @@ public record Assignment(
                 members.stream().map(Contact::id).distinct().count(),
                 members.size(),
                 members.size());
+    }
+
+    /** A group for all steps. */
+    public Assignment(
+            Hash256 file, String name, long size, LayerRange layers, List<Contact> members, Deal deal, boolean forced) {
+        this(file, name, size, layers, members, deal, forced, Serves.ALL);
+    }
+
+    public Assignment serving(Serves steps) {
+        return new Assignment(file, name, size, layers, members, deal, forced, steps);
     }
 
     public NodeId leader() {

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
@@ -39,18 +40,22 @@ public record ChoiceReport(
         GroupPlan offer = chosen.hasGroups() ? chosen : GroupPlanner.offer(question);
         Map<String, Object> together = offer.hasGroups() ? together(offer, running) : new LinkedHashMap<>();
         if (!chosen.hasGroups()) {
-            together.put(
-                    "why_not",
-                    !offer.hasGroups()
-                            ? "no node can help"
-                            : question.sequences() != 1
-                                            && offer.tokenNanos() < GroupPlanner.FORMS_BELOW * plain.tokenNanos()
-                                    ? "it is faster for one sequence (--sequences 1), but not for so many"
-                                    : "it is not clearly faster");
+            together.put("why_not", whyNot(offer, plain));
         }
         together.put("left_out", leftOut(offer));
         report.put("together", together);
         return report;
+    }
+
+    private String whyNot(GroupPlan offer, GroupPlan plain) {
+        if (!offer.hasGroups()) {
+            return "no node can help";
+        } else if (offer.tokenNanos() >= GroupPlanner.FORMS_BELOW * plain.tokenNanos()) {
+            return "it is not clearly faster";
+        }
+        return GroupPlanner.plan(question.forOneSequence()).hasGroups()
+                ? "it is faster for one sequence (--sequences 1), but not for so many"
+                : "it would slow prompts down, and there is no memory to compute only answers together";
     }
 
     private Map<String, Object> option(long tokenNanos, long busiestNanos, List<NodeId> nodes) {
@@ -115,6 +120,7 @@ public record ChoiceReport(
                 exchangeNanos += time.exchangeNanos();
                 var group = new LinkedHashMap<String, Object>();
                 group.put("layers", List.of(work.layers().first(), work.layers().last()));
+                group.put("serves", crew.serves().name().toLowerCase(Locale.ROOT));
                 group.put("ms", millis(time.nanos()));
                 group.put("exchanges", work.exchanges().count());
                 group.put("exchanges_ms", millis(time.exchangeNanos()));
@@ -146,7 +152,7 @@ public record ChoiceReport(
         var member = new LinkedHashMap<String, Object>();
         member.put("node", names.apply(crew.members().get(rank)));
         member.put("share", (double) Division.asPlanned(crew.deal()).share(rank) / Deal.WHOLE);
-        member.put("memory_bytes", work.memoryBytes(crew.deal(), rank));
+        member.put("memory_bytes", work.memoryBytes(crew, rank));
         return member;
     }
 

@@ -23,14 +23,19 @@ final class CrewSearch {
     private final GroupQuestion question;
     private final GroupCost cost;
     private final Dealer dealer;
+    private final Serves serves;
     private final double worthwhile;
 
-    /** @param worthwhile a stage gets a group if that takes less than this part of its leader's time */
-    CrewSearch(GroupQuestion question, double worthwhile) {
+    /**
+     * @param serves the helpers are picked for answers, unless they serve only prompts
+     * @param worthwhile a stage gets a group if that takes less than this part of its leader's time
+     */
+    CrewSearch(GroupQuestion question, Serves serves, double worthwhile) {
+        this.serves = serves;
         this.question = question;
         this.worthwhile = worthwhile;
         cost = new GroupCost(question);
-        dealer = new Dealer(question);
+        dealer = new Dealer(question, serves);
     }
 
     /** The nodes that could help with each stage, fastest first. */
@@ -81,7 +86,7 @@ final class CrewSearch {
         for (int stage = 0; stage < crews.size(); stage++) {
             Crew crew = crews.get(stage);
             for (int rank = 1; rank < crew.members().size(); rank++) {
-                long bytes = question.stages().get(stage).work().memoryBytes(crew.deal(), rank);
+                long bytes = question.stages().get(stage).work().memoryBytes(crew, rank);
                 seats.add(new Seat(stage, rank, over.getOrDefault(crew.members().get(rank), 0.0), bytes));
             }
         }
@@ -115,7 +120,7 @@ final class CrewSearch {
                 if (!members.contains(node)
                         && question.obstacle(stage, members, node).isEmpty()) {
                     List<NodeId> tried = with(members, List.of(node));
-                    double time = cost.of(stage, dealer.sketch(stage, tried)).nanos();
+                    double time = nanos(stage, dealer.sketch(stage, tried));
                     grown = time < nanos ? tried : grown;
                     nanos = Math.min(nanos, time);
                 }
@@ -125,11 +130,15 @@ final class CrewSearch {
             }
             members = grown;
             double priced = nanos * Math.pow(HELPER_PRICE, members.size());
-            if (priced < least && nanos < worthwhile * cost.aloneNanos(stage)) {
+            if (priced < least && nanos < worthwhile * nanos(stage, Crew.alone(members.getFirst()))) {
                 least = priced;
                 best = members;
             }
         }
+    }
+
+    private double nanos(int stage, Crew crew) {
+        return serves.answers() ? cost.of(stage, crew).nanos() : cost.promptNanos(stage, crew);
     }
 
     /** Helpers are ranked by id, so that their rows do not depend on which of them was measured faster. */

@@ -12,7 +12,7 @@ import shoal.codec.group.GroupPlan.Crew;
 
 /**
  * Gives the members of all stages their shares: by speed, and within each node's memory. The stages are dealt together, since a node that
- * is full with its own stage has room for others' rows only because it gives its own away.
+ * is full with its own stage has room for others' rows only because it gives its own away. That takes groups which serve all steps.
  */
 final class Dealer {
     private static final int MOST_ROUNDS = 48;
@@ -26,6 +26,7 @@ final class Dealer {
     private static final int MARGIN_HALVINGS = 4;
 
     private final GroupQuestion question;
+    private final Serves serves;
 
     /** A node's memory, or what its own stages take if the placement has given it more. */
     private final Map<NodeId, Long> limits;
@@ -33,8 +34,9 @@ final class Dealer {
     /** The part of its speed that each node's memory lets it use; 1 if it is missing. */
     private final Map<NodeId, Double> usable = new HashMap<>();
 
-    Dealer(GroupQuestion question) {
+    Dealer(GroupQuestion question, Serves serves) {
         this.question = question;
+        this.serves = serves;
         limits = memory(question.stages().stream()
                 .map(stage -> Crew.alone(stage.leader()))
                 .toList());
@@ -96,7 +98,7 @@ final class Dealer {
             Crew crew = crews.get(stage);
             StageWork work = question.stages().get(stage).work();
             for (int rank = 0; rank < crew.members().size(); rank++) {
-                bytes.merge(crew.members().get(rank), work.memoryBytes(crew.deal(), rank), Long::sum);
+                bytes.merge(crew.members().get(rank), work.memoryBytes(crew, rank), Long::sum);
             }
         }
         return bytes;
@@ -125,12 +127,14 @@ final class Dealer {
             int more = (int) (planned[i] * Math.min(widest, margin.applyAsDouble(helpers.get(i))));
             shares.add(new Deal.Share(planned[i], planned[i] + more));
         }
-        return new Crew(members, new Deal(shares));
+        return new Crew(members, new Deal(shares), serves);
     }
 
     private double weight(int stage, NodeId node) {
         double speed =
                 question.stages().get(stage).isTiny() ? 1 : question.node(node).bytesPerSecond();
-        return Math.max(Double.MIN_NORMAL, speed * usable.getOrDefault(node, 1.0));
+        boolean keepsAll =
+                serves != Serves.ALL && node.equals(question.stages().get(stage).leader());
+        return Math.max(Double.MIN_NORMAL, speed * (keepsAll ? 1 : usable.getOrDefault(node, 1.0)));
     }
 }

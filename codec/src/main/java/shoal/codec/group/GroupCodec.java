@@ -26,7 +26,16 @@ public final class GroupCodec {
     public static Frame.Group write(GroupMessage message) {
         var out = new ByteWriter();
         switch (message) {
-            case GroupMessage.Orders m -> putList(out.putByte(0), m.groups(), group -> put(out, group));
+            case GroupMessage.Orders m -> {
+                if (m.groups().stream().allMatch(group -> group.serves() == Serves.ALL)) {
+                    putList(out.putByte(0), m.groups(), group -> put(out, group));
+                } else {
+                    putList(out.putByte(10), m.groups(), group -> {
+                        put(out, group);
+                        out.putByte(group.serves().ordinal());
+                    });
+                }
+            }
             case GroupMessage.Report m -> {
                 out.putByte(1)
                         .putByte(bit(m.leads()))
@@ -58,6 +67,9 @@ public final class GroupCodec {
                         .putVarint(m.ownMegabits())
                         .putVarint(m.otherMegabits());
             case GroupMessage.Opened m -> out.putByte(9).putVarint(m.port()).putVarint(m.megabits());
+            case GroupMessage.Gauge m -> put(out.putByte(11), m.other());
+            case GroupMessage.Expect m -> out.putByte(12).putHash(m.key());
+            case GroupMessage.Rate m -> out.putByte(13).putVarint(m.bitsPerSecond());
         }
         return new Frame.Group(out.asBuffer());
     }
@@ -154,7 +166,16 @@ public final class GroupCodec {
                 new GroupMessage.Distance(
                         large(in, "round trip"), number(in, "own megabits"), number(in, "other megabits"));
             case 9 -> new GroupMessage.Opened(number(in, "port"), number(in, "megabits"));
-            default -> throw new MalformedException("the kind of a group's message is " + kind + ", allowed 0..9");
+            case 10 ->
+                new GroupMessage.Orders(list(
+                        in,
+                        "groups",
+                        GroupMessage.MAX_GROUPS,
+                        () -> assignment(in).serving(serves(in))));
+            case 11 -> new GroupMessage.Gauge(contact(in));
+            case 12 -> new GroupMessage.Expect(in.readHash("key"));
+            case 13 -> new GroupMessage.Rate(large(in, "bits a second"));
+            default -> throw new MalformedException("the kind of a group's message is " + kind + ", allowed 0..13");
         };
     }
 
@@ -167,6 +188,10 @@ public final class GroupCodec {
                 list(in, "members", MAX_MEMBERS, () -> contact(in)),
                 deal(in),
                 flag(in, "forced"));
+    }
+
+    private static Serves serves(ByteCursor in) {
+        return Serves.values()[(int) in.readVarint("steps", 0, Serves.values().length - 1)];
     }
 
     private static Contact contact(ByteCursor in) {

@@ -5,11 +5,12 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToDoubleFunction;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.pipeline.LinkTimes;
 
-/** Predicts a token's time near the start of a sequence, from the nodes' own speeds and the links between them (docs/operate/PLACEMENT.md). */
+/** Predicts the time of an answer's token and of a prompt's near the start of a sequence, from the nodes' own speeds and the links between them (docs/operate/PLACEMENT.md). */
 final class GroupCost {
     /** Members of equal speed still finish a step at different times, and each repeats the norms. */
     private static final double STRAGGLING = 1.08;
@@ -21,7 +22,16 @@ final class GroupCost {
     private static final double HANDLING_NANOS_PER_BYTE = 1;
 
     /** An Ethernet frame of 1,538 bytes carries 1,448 of TCP. */
-    private static final double FRAMING = 1538.0 / 1448;
+    static final double FRAMING = 1538.0 / 1448;
+
+    /**
+     * A node reads so many tokens of a prompt in the time of one of an answer. Nodes measure only the latter. This is a figure for many cores; with
+     * few it is lower, and a group gains more than predicted.
+     */
+    private static final double PROMPT_SPEEDUP = 8;
+
+    /** The tokens of a short chunk of a prompt, which share each exchange's delay. */
+    private static final int PROMPT_BATCH = 32;
 
     private final GroupQuestion question;
 
@@ -43,12 +53,42 @@ final class GroupCost {
     }
 
     Time of(int stage, Crew crew) {
-        return crew.isGroup()
+        return crew.isGroup() && crew.serves().answers()
                 ? of(stage, crew.members(), Division.asPlanned(crew.deal()))
                 : new Time(aloneNanos(stage), 0);
     }
 
+    /** A prompt's token sends as many bytes as an answer's, and takes a fraction of its arithmetic. So it needs a faster link. */
+    double promptNanos(int stage, Crew crew) {
+        if (!crew.isGroup() || !crew.serves().prompts()) {
+            return aloneNanos(stage) / PROMPT_SPEEDUP;
+        }
+        ToDoubleFunction<Division> nanos = division -> computingNanos(stage, crew.members(), division) / PROMPT_SPEEDUP
+                + exchangeNanos(stage, crew.members(), division, PROMPT_BATCH);
+        return Math.min(nanos.applyAsDouble(Division.asPlanned(crew.deal())), nanos.applyAsDouble(bySpeed(crew)));
+    }
+
+    /** A prompt's chunks keep all stages busy at once, so its token takes what it takes of the busiest node or machine. */
+    double promptNanos(List<Crew> crews) {
+        var busy = new HashMap<NodeId, Double>();
+        for (int stage = 0; stage < crews.size(); stage++) {
+            Crew crew = crews.get(stage);
+            occupy(busy, crew, crew.serves().prompts(), promptNanos(stage, crew));
+        }
+        return busiest(busy);
+    }
+
+    private static void occupy(Map<NodeId, Double> busy, Crew crew, boolean together, double nanos) {
+        (together ? crew.members() : crew.members().subList(0, 1))
+                .forEach(member -> busy.merge(member, nanos, Double::sum));
+    }
+
     private Time of(int stage, List<NodeId> members, Division division) {
+        double exchanges = exchangeNanos(stage, members, division, 1);
+        return new Time(computingNanos(stage, members, division) + exchanges, exchanges);
+    }
+
+    private double computingNanos(int stage, List<NodeId> members, Division division) {
         StageWork work = question.stages().get(stage).work();
         StageWork.Experts experts = work.experts();
         double rows = 0;
@@ -68,12 +108,12 @@ final class GroupCost {
             eachExpert[rank] = perByte * experts.bytes() / Math.max(1, experts.count());
         }
         double mixture = experts.count() == 0 ? 0 : ExpertSpread.longest(owned, eachExpert, experts.used());
-        double exchanges = exchangeNanos(work.exchanges(), members, division);
-        return new Time(STRAGGLING * (rows + heads + mixture) + exchanges, exchanges);
+        return STRAGGLING * (rows + heads + mixture);
     }
 
     /** Each exchange waits for the longest way, and for the member that sends the largest part to all others through its one port. */
-    private double exchangeNanos(StageWork.Exchanges exchanges, List<NodeId> members, Division division) {
+    private double exchangeNanos(int stage, List<NodeId> members, Division division, int batchTokens) {
+        StageWork.Exchanges exchanges = question.stages().get(stage).work().exchanges();
         long way = 0;
         double bitsPerSecond = Double.POSITIVE_INFINITY;
         int largest = 0;
@@ -89,16 +129,21 @@ final class GroupCost {
         double bytes = ((double) exchanges.sharedBytes() * largest * others
                         + (double) exchanges.leaderBytes() * (Deal.WHOLE - division.share(0)))
                 / Deal.WHOLE;
-        return exchanges.count() * (way + others * MESSAGE_NANOS)
+        return exchanges.count() * (way + others * MESSAGE_NANOS) / batchTokens
                 + bytes * (FRAMING * Byte.SIZE * 1e9 / bitsPerSecond + HANDLING_NANOS_PER_BYTE);
     }
 
     /** As {@link #of(int, Crew)}, once {@link Balance} has moved the shares as far towards the members' speeds as the held rows allow. */
     Time balanced(int stage, Crew crew) {
         Time planned = of(stage, crew);
-        if (!crew.isGroup()) {
+        if (!crew.isGroup() || !crew.serves().answers()) {
             return planned;
         }
+        Time moved = of(stage, crew.members(), bySpeed(crew));
+        return moved.nanos() < planned.nanos() ? moved : planned;
+    }
+
+    private Division bySpeed(Crew crew) {
         double all = crew.members().stream()
                 .mapToDouble(member -> question.node(member).bytesPerSecond())
                 .sum();
@@ -110,8 +155,7 @@ final class GroupCost {
                     1,
                     crew.deal().share(rank).held()));
         }
-        Time moved = of(stage, crew.members(), new Division(crew.deal(), used));
-        return moved.nanos() < planned.nanos() ? moved : planned;
+        return new Division(crew.deal(), used);
     }
 
     GroupPlan plan(List<Crew> crews) {
@@ -121,7 +165,7 @@ final class GroupCost {
         double token = 0;
         for (int stage = 0; stage < crews.size(); stage++) {
             double nanos = balanced(stage, crews.get(stage)).nanos();
-            crews.get(stage).members().forEach(member -> busy.merge(member, nanos, Double::sum));
+            occupy(busy, crews.get(stage), crews.get(stage).serves().answers(), nanos);
             NodeId leader = question.stages().get(stage).leader();
             token += ways.nanos(before, leader) + nanos;
             before = leader;

@@ -63,7 +63,9 @@ public final class GroupExperience {
             GroupFigures figures = leader.figures();
             if (figures != null && figures.shares().size() == group.members().size()) {
                 exchanges.put(group.layers(), figures.exchanges());
-                judgeShares(group, figures, seen, nowNanos);
+                if (group.serves().answers()) {
+                    judgeShares(group, figures, seen, nowNanos);
+                }
             }
         });
     }

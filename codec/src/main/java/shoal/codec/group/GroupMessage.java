@@ -138,4 +138,15 @@ public sealed interface GroupMessage {
 
     /** The speeds are those of both nodes' adapters, as in {@link Opened}. */
     record Distance(long roundTripNanos, int ownMegabits, int otherMegabits) implements GroupMessage {}
+
+    /** A coordinator has a node send {@link Bursts} to another one. The answer is {@link Rate}. */
+    record Gauge(Contact other) implements GroupMessage {}
+
+    /** A node announces bursts to another one's port for meshes, under a new key. The answer is {@link Opened}. */
+    record Expect(Hash256 key) implements GroupMessage {}
+
+    /** @param bitsPerSecond 0 if one of the two nodes is too old to measure it */
+    record Rate(long bitsPerSecond) implements GroupMessage {
+        public static final Rate UNKNOWN = new Rate(0);
+    }
 }

@@ -17,9 +17,14 @@ public record GroupPlan(List<Crew> crews, long tokenNanos, long busiestNanos) {
     }
 
     /** @param members by rank; the leader alone if the stage has no group */
-    public record Crew(List<NodeId> members, Deal deal) {
+    public record Crew(List<NodeId> members, Deal deal, Serves serves) {
         public Crew {
             members = List.copyOf(members);
+            serves = members.size() > 1 ? serves : Serves.ALL;
+        }
+
+        public Crew(List<NodeId> members, Deal deal) {
+            this(members, deal, Serves.ALL);
         }
 
         public static Crew alone(NodeId leader) {

@@ -32,16 +32,36 @@ public final class GroupPlanner {
                         .toList());
     }
 
-    /** Plans for a pipeline that has no groups yet. */
+    /** Plans for a pipeline that has no groups yet. Its groups serve the kinds of step that they make faster than the pipeline without them. */
     public static GroupPlan plan(GroupQuestion question) {
         List<List<NodeId>> candidates = CrewSearch.candidates(question);
-        GroupPlan shared = new CrewSearch(question, FORMS_BELOW).among(candidates);
+        GroupPlan all = forAnswers(question, Serves.ALL, candidates);
+        if (question.forced() || all.hasGroups() && promptPart(question, all) < STAYS_BELOW) {
+            return all;
+        }
+        GroupPlan answers = all.hasGroups() ? forAnswers(question, Serves.ANSWERS, candidates) : all;
+        if (answers.hasGroups()) {
+            return answers;
+        }
+        GroupPlan prompts =
+                new CrewSearch(question, Serves.PROMPTS, FORMS_BELOW).among(oneStageEach(question, candidates));
+        return prompts.hasGroups() && promptPart(question, prompts) < FORMS_BELOW ? prompts : answers;
+    }
+
+    /** The part of the plain pipeline's time that a prompt takes. */
+    static double promptPart(GroupQuestion question, GroupPlan plan) {
+        var cost = new GroupCost(question);
+        return cost.promptNanos(plan.crews()) / cost.promptNanos(alone(question).crews());
+    }
+
+    private static GroupPlan forAnswers(GroupQuestion question, Serves serves, List<List<NodeId>> candidates) {
+        GroupPlan shared = new CrewSearch(question, serves, FORMS_BELOW).among(candidates);
         if (question.forced() || question.sequences() == 1) {
             return shared;
         }
         // Several sequences keep several stages busy at once, and a node that is in two groups holds up both.
         GroupPlan alone = alone(question);
-        GroupPlan apart = new CrewSearch(question, FORMS_BELOW).among(oneStageEach(question, candidates));
+        GroupPlan apart = new CrewSearch(question, serves, FORMS_BELOW).among(oneStageEach(question, candidates));
         int sequences = question.sequences();
         GroupPlan best = apart.cost(sequences) <= alone.cost(sequences) ? apart : alone;
         return shared.cost(sequences) < Math.min(best.cost(sequences), FORMS_BELOW * alone.cost(sequences))
@@ -62,12 +82,15 @@ public final class GroupPlanner {
         GroupPlan kept = new GroupCost(question).plan(running);
         boolean stays = question.forced() ? members(fresh).equals(members(kept)) : pays(question, kept);
         int sequences = question.sequences();
-        return stays && fresh.cost(sequences) >= REDEALS_BELOW * kept.cost(sequences) ? kept : fresh;
+        boolean better = fresh.cost(sequences) < REDEALS_BELOW * kept.cost(sequences)
+                || fresh.cost(sequences) <= kept.cost(sequences)
+                        && promptPart(question, fresh) < REDEALS_BELOW * promptPart(question, kept);
+        return stays && !better ? kept : fresh;
     }
 
     /** The fastest groups for one sequence, even if they are slower than none. It has none only where no node can help. */
     public static GroupPlan offer(GroupQuestion question) {
-        return new CrewSearch(question, Double.POSITIVE_INFINITY).among(CrewSearch.candidates(question));
+        return new CrewSearch(question, Serves.ALL, Double.POSITIVE_INFINITY).among(CrewSearch.candidates(question));
     }
 
     /** The ways that any group of this pipeline could need. It is empty where no node can help. */
@@ -83,6 +106,18 @@ public final class GroupPlanner {
             }
         }
         return ways;
+    }
+
+    /** The ways between machines whose rates decide about a group. It is empty where not even the fastest link would make one pay. */
+    public static Set<Distances.Way> waysToGauge(GroupQuestion question) {
+        Set<Distances.Way> ways = ways(question);
+        ways.removeIf(way ->
+                question.node(way.from()).host().equals(question.node(way.to()).host()));
+        return ways.isEmpty()
+                        || question.forced()
+                        || !plan(question.withFastestLinks()).hasGroups()
+                ? Set.of()
+                : ways;
     }
 
     /** Offers each node without a stage to one stage only: the one that is slowest with those offered before. */
@@ -122,14 +157,17 @@ public final class GroupPlanner {
                 }
             }
         }
-        return new Dealer(question).overfull(crews).isEmpty();
+        return new Dealer(question, Serves.ALL).overfull(crews).isEmpty();
     }
 
     private static boolean pays(GroupQuestion question, GroupPlan plan) {
         var cost = new GroupCost(question);
-        return plan.cost(question.sequences()) <= alone(question).cost(question.sequences())
+        boolean answers = plan.crews().stream()
+                .anyMatch(crew -> crew.isGroup() && crew.serves().answers());
+        return promptPart(question, plan) <= (answers ? 1 : STAYS_BELOW)
+                && plan.cost(question.sequences()) <= alone(question).cost(question.sequences())
                 && IntStream.range(0, plan.crews().size())
-                        .filter(stage -> plan.crews().get(stage).isGroup())
+                        .filter(stage -> answers && plan.crews().get(stage).isGroup())
                         .allMatch(stage ->
                                 cost.balanced(stage, plan.crews().get(stage)).nanos()
                                         < STAYS_BELOW * cost.aloneNanos(stage));

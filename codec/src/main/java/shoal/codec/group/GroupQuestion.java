@@ -51,7 +51,7 @@ public record GroupQuestion(
             LinkTimes ways,
             ToDoubleBiFunction<NodeId, NodeId> bitsPerSecond,
             Map<Set<NodeId>, String> unlinked) {
-        /** What is assumed between two machines whose adapters tell no speed. */
+        /** What is assumed between two machines whose link is not measured, and whose adapters tell no speed. */
         public static final double USUAL_BITS_PER_SECOND = 1e9;
 
         /** What is assumed within one machine. */
@@ -61,6 +61,16 @@ public record GroupQuestion(
     public GroupQuestion {
         stages = List.copyOf(stages);
         nodes = Map.copyOf(nodes);
+    }
+
+    GroupQuestion withFastestLinks() {
+        var fastest = new Network(
+                network.coordinator(), network.ways(), (_, _) -> Network.LOOPBACK_BITS_PER_SECOND, network.unlinked());
+        return new GroupQuestion(stages, nodes, fastest, privacy, sequences, forced);
+    }
+
+    GroupQuestion forOneSequence() {
+        return new GroupQuestion(stages, nodes, network, privacy, 1, forced);
     }
 
     Node node(NodeId id) {

@@ -70,6 +70,13 @@ public record StageWork(LayerRange layers, Weights weights, Heads heads, Experts
                 + part(experts.bytes(), expertsOf(division, 0), experts.count());
     }
 
+    /** The same in a crew. A leader that computes some steps alone reads all of its rows, so it gives no memory away. */
+    long memoryBytes(GroupPlan.Crew crew, int rank) {
+        return rank == 0 && crew.serves() != Serves.ALL
+                ? weights.keptBytes() + tokenBytes()
+                : memoryBytes(crew.deal(), rank);
+    }
+
     int headsOf(Division division, int rank) {
         return division.heads(rank, heads.count()).stream()
                 .mapToInt(Deal.Span::count)

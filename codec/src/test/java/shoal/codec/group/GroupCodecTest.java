@@ -16,6 +16,8 @@ import shoal.codec.wire.Frame;
 
 class GroupCodecTest {
     private static final LayerRange LAYERS = new LayerRange(3, 70);
+    private static final Assignment GROUP =
+            new Assignment(hash(0), "model.gguf", 1L << 35, LAYERS, List.of(node(1), node(2)), Deal.even(2), true);
 
     private static Hash256 hash(int number) {
         return Hash256.sha256(new byte[] {(byte) number});
@@ -29,8 +31,7 @@ class GroupCodecTest {
     void eachMessageComesBackAndNoneOfItsBeginningsIsOne() {
         var figures = new GroupFigures(List.of(500, 524), List.of(7L, 1L << 40), 25_000_000, 26_000, 91, 183);
         for (GroupMessage message : List.of(
-                new GroupMessage.Orders(List.of(new Assignment(
-                        hash(0), "model.gguf", 1L << 35, LAYERS, List.of(node(1), node(2)), Deal.even(2), true))),
+                new GroupMessage.Orders(List.of(GROUP)),
                 new GroupMessage.Report(
                         true,
                         false,
@@ -42,6 +43,10 @@ class GroupCodecTest {
                 new GroupMessage.Invite(hash(0), LAYERS, Deal.even(3), 2, 131_072, "f16", hash(1), hash(2)),
                 new GroupMessage.Listening(40_000, true),
                 new GroupMessage.Link(hash(0), LAYERS, List.of(0, 40_000)),
+                new GroupMessage.Orders(List.of(GROUP, GROUP.serving(Serves.ANSWERS), GROUP.serving(Serves.PROMPTS))),
+                new GroupMessage.Gauge(node(1)),
+                new GroupMessage.Expect(hash(2)),
+                new GroupMessage.Rate(25_000_000_000L),
                 new GroupMessage.Linked())) {
             Frame.Group frame = GroupCodec.write(message);
             assertEquals(message, GroupCodec.read(frame));
@@ -50,5 +55,14 @@ class GroupCodecTest {
                 assertThrows(MalformedException.class, () -> GroupCodec.read(new Frame.Group(cut)));
             }
         }
+    }
+
+    @Test
+    void ordersForAllStepsAreThoseThatOlderNodesRead() {
+        assertEquals(
+                0,
+                GroupCodec.write(new GroupMessage.Orders(List.of(GROUP)))
+                        .message()
+                        .get(0));
     }
 }

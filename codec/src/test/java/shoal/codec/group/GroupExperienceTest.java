@@ -111,4 +111,14 @@ class GroupExperienceTest {
         }
         assertEquals(0, experience.pace(TWO, 0));
     }
+
+    @Test
+    void aHelperForPromptsIsNotBlamedForSittingOutAnswers() {
+        for (long tokens = 0; tokens <= LAGGING_REPORTS; tokens++) {
+            var figures = new GroupFigures(List.of(1024, 0, 0), List.of(tokens, 0L, 0L), 0, 0, 11, 0);
+            var leader = new Standing("", tokens, figures, List.of("", ""));
+            experience.observe(Map.of(GROUP.serving(Serves.PROMPTS), Map.of(LEADER, leader)), 0);
+        }
+        assertEquals(1, experience.pace(TWO, 0));
+    }
 }

@@ -13,7 +13,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -99,6 +102,7 @@ class GroupPlannerTest {
     private static Swarm fourDesktops() {
         Swarm swarm =
                 new Swarm().node(A, 20, 15).node(B, 20, 15).node(C, 20, 15).node(D, 20, 15);
+        swarm.bitsPerSecond = 10e9;
         return swarm.stage(A, layers(27)).stage(B, layers(27)).stage(C, layers(26));
     }
 
@@ -115,16 +119,70 @@ class GroupPlannerTest {
             crew.members().forEach(member -> assertEquals(0.25, share(crew, member), 0.01));
             crew.deal().shares().forEach(share -> assertTrue(share.held() > share.planned()));
         }
-        assertEquals(3.1, (double) GroupPlanner.alone(swarm.question()).tokenNanos() / plan.tokenNanos(), 0.15);
+        assertEquals(3.4, (double) GroupPlanner.alone(swarm.question()).tokenNanos() / plan.tokenNanos(), 0.15);
+    }
+
+    /** A leader that computes prompts alone needs all its rows, so only the machine without a stage has room to help. */
+    @Test
+    void onAGigabitTheyWouldSlowPromptsDownAndOnlyTheIdleOneHelps() {
+        Swarm swarm = fourDesktops();
+        swarm.bitsPerSecond = 1e9;
+        GroupPlan plan = swarm.plan();
+        for (Crew crew : plan.crews()) {
+            assertEquals(List.of(D), crew.members().subList(1, crew.members().size()));
+            assertEquals(Serves.ANSWERS, crew.serves());
+        }
+        assertEquals(1.35, (double) GroupPlanner.alone(swarm.question()).tokenNanos() / plan.tokenNanos(), 0.1);
+    }
+
+    /** So many layers of a 7B model in Q4_K_M, each of whose heads has keys and values of its own. */
+    private static StageWork smallLayers(int count) {
+        return new StageWork(
+                new LayerRange(0, count - 1),
+                new StageWork.Weights(count * 93_000_000L, count * 67_000_000L),
+                new StageWork.Heads(32, count * 30_000_000L, count * 67_000_000L),
+                StageWork.Experts.NONE,
+                new StageWork.Exchanges(4 * count + 1, count * 50_000L, count * 32_768L));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"10000, ANSWERS", "300, ANSWERS", "20, "})
+    void stagesThatHelpEachOtherLeavePromptsToThePipeline(int megabits, @Nullable Serves expected) {
+        Swarm swarm = new Swarm();
+        List.of(A, B, C).forEach(node -> swarm.node(node, 8, 4).stage(node, smallLayers(11)));
+        swarm.bitsPerSecond = 1e6 * megabits;
+        swarm.plan().crews().forEach(crew -> assertEquals(expected, crew.isGroup() ? crew.serves() : null));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"10000, 50, ALL", "100, 50, ANSWERS", "10000, 2000, PROMPTS", "100, 2000, "})
+    void aGroupServesTheStepsThatItsLinkSpeedsUp(int megabits, int delayMicros, @Nullable Serves expected) {
+        Swarm swarm = pair().node(A, 25, 16).node(B, 25, 16);
+        swarm.bitsPerSecond = 1e6 * megabits;
+        swarm.distance.put(B, 1000L * delayMicros);
+        Crew crew = swarm.plan().crews().getFirst();
+        assertEquals(expected, crew.isGroup() ? crew.serves() : null);
     }
 
     @Test
-    void theyStillDoWithLittleMemoryToSpare() {
-        Swarm swarm = new Swarm();
-        List.of(A, B, C, D)
-                .forEach(
-                        node -> swarm.node(node, node.equals(D) ? 30 : 20, 12.5).stage(node, layers(20)));
-        swarm.plan().crews().forEach(crew -> assertEquals(4, crew.members().size()));
+    void aRunningGroupGivesPromptsUpAndTakesThemBackWithItsLink() {
+        Swarm swarm = pair();
+        List<Crew> running = swarm.plan().crews();
+        swarm.bitsPerSecond = 2e8;
+        running = GroupPlanner.plan(swarm.question(), running).crews();
+        assertEquals(Serves.ANSWERS, running.getFirst().serves());
+        swarm.bitsPerSecond = 1e9;
+        assertEquals(
+                Serves.ALL,
+                GroupPlanner.plan(swarm.question(), running).crews().getFirst().serves());
+    }
+
+    @Test
+    void aLinkIsMeasuredOnlyWhereSomeRateWouldMakeAGroupPay() {
+        Swarm swarm = pair();
+        swarm.bitsPerSecond = 1e6;
+        assertEquals(Set.of(new Distances.Way(A, B)), GroupPlanner.waysToGauge(swarm.question()));
+        assertEquals(Set.of(), GroupPlanner.waysToGauge(swarm.node(B, 1, 16).question()));
     }
 
     @Test
@@ -288,6 +346,7 @@ class GroupPlannerTest {
         }
         swarm.sequences = List.of(1, 1, 2, 8, MANY).get(random.nextInt(5));
         swarm.forced = random.nextInt(5) == 0;
+        swarm.bitsPerSecond = Math.pow(10, random.nextDouble(7.3, 10));
         return swarm;
     }
 
@@ -302,6 +361,7 @@ class GroupPlannerTest {
             String of = "seed " + seed;
             assertTrue(swarm.forced || plan.tokenNanos() <= alone.tokenNanos(), of);
             assertTrue(swarm.forced || plan.cost(swarm.sequences) <= alone.cost(swarm.sequences), of);
+            assertTrue(swarm.forced || GroupPlanner.promptPart(question, plan) <= 1, of);
             assertEquals(plan, GroupPlanner.plan(question, plan.crews()), of);
             var bytes = new HashMap<NodeId, Long>();
             for (int stage = 0; stage < plan.crews().size(); stage++) {
@@ -310,7 +370,7 @@ class GroupPlannerTest {
                 for (int rank = 0; rank < crew.members().size(); rank++) {
                     NodeId member = crew.members().get(rank);
                     Node node = swarm.nodes.get(member);
-                    bytes.merge(member, swarm.stages.get(stage).work().memoryBytes(crew.deal(), rank), Long::sum);
+                    bytes.merge(member, swarm.stages.get(stage).work().memoryBytes(crew, rank), Long::sum);
                     assertTrue(bytes.get(member) <= node.memoryBytes(), of);
                     assertTrue(swarm.privacy.allows(member, stage), of);
                     assertTrue(!crew.isGroup() || (rank == 0 ? node.cannotLead() : node.cannotHelp()).isEmpty(), of);

@@ -11,7 +11,7 @@ import shoal.bridge.kernel.StageBatch;
  * restored prefix or after sitting out, is sent again. This class is thread-safe, since any thread may fork or close a sequence.
  */
 final class CacheMirror {
-    /** A batch sends at most so many bytes of pages. A helper that lacks more sits out and catches up over the next batches. */
+    /** A batch sends at most so many bytes of pages, and twice those that it adds. A helper that lacks more sits out and catches up over the next batches. */
     private static final long MOST_BYTES = 4 << 20;
 
     private static final int PAGE = CacheShape.PAGE_POSITIONS;
@@ -72,7 +72,10 @@ final class CacheMirror {
 
     /** Writes pages that the helper lacks for these slices, and tells whether it then has all. */
     synchronized boolean catchUp(List<StageBatch.Slice> slices, Outbox out) {
-        long left = pageBytes == 0 ? Integer.MAX_VALUE : Math.max(1, MOST_BYTES / pageBytes);
+        // The batches that a helper sits out add pages too. At only their own pace it would never catch up with a
+        // prompt.
+        long added = slices.stream().mapToInt(StageBatch.Slice::tokenCount).sum() / PAGE;
+        long left = pageBytes == 0 ? Integer.MAX_VALUE : Math.max(1, MOST_BYTES / pageBytes) + 2 * added;
         for (StageBatch.Slice slice : slices) {
             var sequence = (HostSequence) slice.sequence();
             Copy copy = copyOf(sequence);

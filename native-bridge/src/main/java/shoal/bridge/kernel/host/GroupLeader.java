@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
+import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.group.GroupSchedule;
 import shoal.bridge.kernel.group.Mesh;
@@ -22,6 +23,7 @@ import shoal.codec.group.Balance;
 import shoal.codec.group.Deal;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupFigures;
+import shoal.codec.group.Serves;
 
 /**
  * Runs a stage's batches together with the helpers on a mesh. The stage keeps all rows and the whole cache, so it stands by for every helper,
@@ -39,7 +41,12 @@ public final class GroupLeader implements AutoCloseable {
 
     private static final long LONGEST_WARM_UP_NANOS = 20_000_000_000L;
 
+    /** A stage of a pipeline waits for the others between two batches. It counts as idle only after so many times its last one. */
+    private static final int QUIET_TO_BATCH = 16;
+
     private final HostStage stage;
+    private final boolean forced;
+    private final Serves serves;
     private final Deal deal;
     private final List<Step> steps;
     private final Hash256 schedule;
@@ -58,17 +65,20 @@ public final class GroupLeader implements AutoCloseable {
 
     private volatile double gain;
 
-    /** Only the computing thread writes these two. */
+    /** Only the computing thread writes these three. */
     private volatile long batchesTogether;
 
-    private volatile long ledNanos;
+    private volatile long warmingNanos;
+    private volatile long quietNanos = System.nanoTime();
 
     /** The helpers of one mesh, by rank. */
     private record Team(
             Mesh mesh, Map<Integer, CacheMirror> mirrors, Consumer<Division> begins, Consumer<MeshException> lost) {}
 
-    private GroupLeader(HostStage stage, Deal deal, boolean forced) {
+    private GroupLeader(HostStage stage, Deal deal, boolean forced, Serves serves) {
         this.stage = stage;
+        this.forced = forced;
+        this.serves = serves;
         this.deal = deal;
         HostInterpreter own = stage.interpreter();
         steps = GroupSchedule.of(own.program);
@@ -99,8 +109,13 @@ public final class GroupLeader implements AutoCloseable {
      *
      * @param forced as in {@link Balance}
      */
+    public static GroupLeader of(CompiledStage stage, Deal deal, boolean forced, Serves serves) {
+        return new GroupLeader((HostStage) stage, deal, forced, serves);
+    }
+
+    /** The same for all steps. */
     public static GroupLeader of(CompiledStage stage, Deal deal, boolean forced) {
-        return new GroupLeader((HostStage) stage, deal, forced);
+        return of(stage, deal, forced, Serves.ALL);
     }
 
     /**
@@ -132,14 +147,14 @@ public final class GroupLeader implements AutoCloseable {
         return leader != null && leader.team != null;
     }
 
-    /** Whether throw-away tokens would help a stage's group: its members' JIT compilers have not seen enough exchanges yet. */
+    /** Whether throw-away tokens would help a stage's group: its members' JIT compilers have not seen enough exchanges yet, and no answer seems to need its helpers. */
     public static boolean needsWarmUp(CompiledStage stage) {
         GroupLeader leader = stage instanceof HostStage host ? host.leader() : null;
-        return leader != null && leader.team != null && leader.isCold();
+        return leader != null && leader.team != null && leader.isCold() && System.nanoTime() - leader.quietNanos >= 0;
     }
 
     private boolean isCold() {
-        return batchesTogether * exchanges < WARM_EXCHANGES && ledNanos < LONGEST_WARM_UP_NANOS;
+        return batchesTogether * exchanges < WARM_EXCHANGES && warmingNanos < LONGEST_WARM_UP_NANOS;
     }
 
     /** As {@link GroupSchedule#fingerprint}. */
@@ -198,34 +213,57 @@ public final class GroupLeader implements AutoCloseable {
         int count = batch.tokenCount();
         Balance balance = count <= MOST_DECODED ? decoding : prefill;
         int size = count == 1 || count >= LEAST_COMPARED ? count : 0;
+        boolean served = balance == decoding ? serves.answers() : serves.prompts();
+        // Throw-away tokens are not judged: nobody waits for them, and other leaders send theirs at the same time.
+        boolean dry = DryRun.isUnderWay();
+        boolean warms = dry && isCold();
         Team helpers = team;
         Division division = Division.alone(deal);
         if (helpers != null) {
+            Division wished = !dry && served
+                    ? balance.divide(begun, size > 0)
+                    : warms || dry && forced ? Division.asPlanned(deal) : Division.alone(deal);
             try {
-                division = order(helpers, balance.divide(begun, size > 0), batch);
+                division = order(helpers, wished, batch);
             } catch (MeshException lost) {
                 lose(helpers, lost);
             }
         }
-        latest = balance == decoding ? division : latest;
+        latest = balance == decoding && served && (!dry || warms) ? division : latest;
+        long ordered = System.nanoTime();
         if (helpers == null || division.isAlone()) {
             stage.runAlone(batch);
-            if (size > 0) {
-                balance.alone(System.nanoTime() - begun, size);
+            if (!dry) {
+                balance.alone(System.nanoTime() - ordered, size);
             }
         } else {
             helpers.begins().accept(division);
             Balance.Sample sample = runTogether(helpers, division, batch, begun, size);
-            if (sample != null) {
-                batchesTogether = batchesTogether + 1;
-                balance.together(sample, isCold(), System.nanoTime());
-                gain = decoding.gain();
-            } else {
+            if (sample == null) {
                 division = Division.alone(deal);
+            } else {
+                learn(balance, sample, dry);
             }
         }
         count(division, count);
-        ledNanos = ledNanos + System.nanoTime() - begun;
+        long ended = System.nanoTime();
+        if (helpers != null && warms || !division.isAlone()) {
+            warmingNanos = warmingNanos + ended - begun;
+        }
+        if (!dry) {
+            quietNanos = ended + QUIET_TO_BATCH * (ended - begun);
+        }
+    }
+
+    private void learn(Balance balance, Balance.Sample sample, boolean dry) {
+        batchesTogether = batchesTogether + 1;
+        if (dry) {
+            decoding.warmed();
+            prefill.warmed();
+        } else {
+            balance.together(sample, isCold(), System.nanoTime());
+            gain = decoding.gain();
+        }
     }
 
     private void count(Division computed, int more) {
@@ -286,6 +324,7 @@ public final class GroupLeader implements AutoCloseable {
             part.ownBytes = 0;
             part.allBytes = 0;
         });
+        long ordered = System.nanoTime();
         List<Long> memberNanos;
         try {
             pass.run(Chunks.of(batch, Chunks.firstTokens(batch, program), program), parts);
@@ -308,7 +347,8 @@ public final class GroupLeader implements AutoCloseable {
         }
         double all = parts.stream().mapToLong(part -> part.allBytes).sum();
         double own = Math.max(1, parts.stream().mapToLong(part -> part.ownBytes).sum());
-        long alone = nanos - pass.exchangeNanos() + Math.round(pass.dividedNanos() * (all / own - 1));
+        long alone =
+                nanos - (ordered - begun) - pass.exchangeNanos() + Math.round(pass.dividedNanos() * (all / own - 1));
         return new Balance.Sample(pass.meanDivision(), memberNanos, nanos, alone, size);
     }
 

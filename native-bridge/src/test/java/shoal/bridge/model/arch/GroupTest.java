@@ -29,6 +29,8 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.SharedData;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
@@ -55,6 +57,7 @@ import shoal.bridge.model.TensorSource;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.group.Deal;
+import shoal.codec.group.Serves;
 
 /** A group gives the bits of one process, whatever its size and whenever a helper dies. Each helper has only its own rows. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -109,12 +112,18 @@ class GroupTest {
         int losses;
 
         Group(ModelFile file, Stage stage, StageSettings settings, Deal deal) {
-            this(file, stage, settings, deal, null);
+            this(file, stage, settings, deal, null, Serves.ALL);
         }
 
         /** @param device takes the first helper's rows */
-        Group(ModelFile file, Stage stage, StageSettings settings, Deal deal, @Nullable MatrixDevice device) {
-            leader = GroupLeader.of(stage.compiled(), deal, true);
+        Group(
+                ModelFile file,
+                Stage stage,
+                StageSettings settings,
+                Deal deal,
+                @Nullable MatrixDevice device,
+                Serves serves) {
+            leader = GroupLeader.of(stage.compiled(), deal, true, serves);
             meshes = QueueMesh.of(deal.members());
             for (int rank = 1; rank < deal.members(); rank++) {
                 var source = new OwnRows(file);
@@ -356,7 +365,7 @@ class GroupTest {
                             MatrixDevice device = gpu.openMatrixDevice();
                             var chain = new Chain(file, settings)) {
                         List<float[]> alone = session(chain);
-                        try (var group = new Group(file, chain.last(), settings, Deal.even(3), device)) {
+                        try (var group = new Group(file, chain.last(), settings, Deal.even(3), device, Serves.ALL)) {
                             List<float[]> together = session(chain);
                             for (int i = 0; i < alone.size(); i++) {
                                 assertArrayEquals(alone.get(i), together.get(i), 1e-4f, "batch " + i);
@@ -423,6 +432,19 @@ class GroupTest {
                 assertEquals(
                         4 * chain.last().range().count() + 3,
                         group.leader.figures().exchanges());
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ANSWERS, 11", "PROMPTS, 97"})
+    void aGroupComputesOnlyTheStepsThatItServes(Serves serves, long helped) throws IOException {
+        try (ModelFile file = random(Recipe.of("llama-tiny"), FileType.Q8_0);
+                var chain = new Chain(file, settings())) {
+            List<float[]> alone = session(chain);
+            try (var group = new Group(file, chain.last(), settings(), Deal.even(2), null, serves)) {
+                assertSame(alone, session(chain), serves.toString());
+                assertEquals(List.of(108L, helped), group.leader.figures().tokens());
             }
         }
     }

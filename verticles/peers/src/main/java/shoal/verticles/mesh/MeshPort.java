@@ -84,6 +84,20 @@ public final class MeshPort implements AutoCloseable {
             }
         }
 
+        /** As rank 0, measures the link to the seat of rank 1 in place of a mesh. Returns its bits a second. */
+        public long sendBursts(Endpoint other) throws IOException {
+            return Gauging.send(dial(other, ticket(key, 0, 1)));
+        }
+
+        /** The other end of {@link #sendBursts}. */
+        public void confirmBursts() throws IOException {
+            try {
+                Gauging.confirm(awaitCall(0));
+            } finally {
+                close();
+            }
+        }
+
         private SocketChannel awaitCall(int member) throws IOException {
             try {
                 SocketChannel channel = calls.getOrDefault(member, CompletableFuture.failedFuture(new IOException()))

@@ -10,9 +10,12 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
 
 class HandshakesTest {
     private static final String HOST = "127.0.0.1";
@@ -43,5 +46,19 @@ class HandshakesTest {
         assertEquals(2500, LinkSpeed.read(Files.writeString(file, "2500\n")));
         assertEquals(0, LinkSpeed.read(Files.writeString(file, "-1\n")));
         assertEquals(0, LinkSpeed.read(Files.writeString(file, "10\n")));
+    }
+
+    @Test
+    void burstsAreConfirmedUntilTheRateIsKnown() throws Exception {
+        Hash256 key = Hash256.sha256(new byte[0]);
+        try (var port = new MeshPort(new Endpoint(HOST, 0));
+                var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            var address = new Endpoint(HOST, port.port());
+            assertThrows(IOException.class, () -> port.seat(key, 0).sendBursts(address), "nobody expects them");
+            MeshPort.Seat seat = port.seat(key, 1);
+            Future<Long> rate = threads.submit(() -> port.seat(key, 0).sendBursts(address));
+            seat.confirmBursts();
+            assertTrue(rate.get() > 0);
+        }
     }
 }

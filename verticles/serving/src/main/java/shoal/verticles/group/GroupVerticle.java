@@ -131,7 +131,14 @@ public final class GroupVerticle extends VerticleBase {
                         : Future.failedFuture("only a coordinator of this cluster may have ways timed");
             case GroupMessage.Knock _ ->
                 helps() ? Surveying.open(around, from) : Future.failedFuture("it helps with no stage");
+            case GroupMessage.Gauge gauge ->
+                from.isCoordinatorOf(profile.cluster().name())
+                        ? Surveying.gauge(around, gauge.other())
+                        : Future.failedFuture("only a coordinator of this cluster may have links measured");
+            case GroupMessage.Expect expect ->
+                helps() ? Surveying.expect(around, from, expect.key()) : Future.failedFuture("it helps with no stage");
             case GroupMessage.Report _,
+                    GroupMessage.Rate _,
                     GroupMessage.Listening _,
                     GroupMessage.Linked _,
                     GroupMessage.Opened _,

@@ -2,10 +2,12 @@ package shoal.verticles.group;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;
+import java.security.SecureRandom;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
 import shoal.codec.group.Assignment;
 import shoal.verticles.bus.CommandBus;
@@ -16,6 +18,8 @@ import shoal.verticles.store.ShardStore;
 
 /** What all of a node's groups share. */
 record Surroundings(Context context, Peers peers, CommandBus bus, ShardStore store, GroupHost host, MeshPort port) {
+    private static final SecureRandom RANDOM = new SecureRandom();
+
     /** Where the members above a rank listen. Each host is the one that this node's own QUIC packets reach. */
     Future<Map<Integer, Endpoint>> higherMembers(Assignment group, int rank, List<Integer> ports) {
         var found = new HashMap<Integer, Endpoint>();
@@ -28,6 +32,13 @@ record Surroundings(Context context, Peers peers, CommandBus bus, ShardStore sto
             }
         }
         return all.map(found);
+    }
+
+    /** For one mesh. */
+    static Hash256 newKey() {
+        var bytes = new byte[Hash256.SIZE_BYTES];
+        RANDOM.nextBytes(bytes);
+        return Hash256.of(bytes);
     }
 
     /** @throws CommandException if there is no direct way to it */

@@ -1,7 +1,6 @@
 package shoal.verticles.group;
 
 import io.vertx.core.Future;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,7 +42,6 @@ import shoal.verticles.peer.PeerRefusedException;
  */
 final class TensorParallelLeader implements Membership {
     private static final Logger LOG = LoggerFactory.getLogger(TensorParallelLeader.class);
-    private static final SecureRandom RANDOM = new SecureRandom();
     private static final Duration ANSWER = Duration.ofSeconds(10);
 
     /** A helper that is frozen must not keep the others out for long. */
@@ -117,15 +115,13 @@ final class TensorParallelLeader implements Membership {
         return Blocking.run(
                         around.context(),
                         "leading",
-                        () -> GroupLeader.of(open.compiled(), group.deal(), group.forced()))
+                        () -> GroupLeader.of(open.compiled(), group.deal(), group.forced(), group.serves()))
                 .onSuccess(made -> leader = made);
     }
 
     /** An invitation ends a helper's present mesh, so the linked ones get theirs only once another has accepted. */
     private Future<?> grow(GroupLeader lead, Stage open) {
-        var bytes = new byte[Hash256.SIZE_BYTES];
-        RANDOM.nextBytes(bytes);
-        Hash256 key = Hash256.of(bytes);
+        Hash256 key = Surroundings.newKey();
         int[] linked = helpers().filter(lead::isLinked).toArray();
         int[] missing = helpers()
                 .filter(rank -> Arrays.binarySearch(linked, rank) < 0 && isDue(rank))

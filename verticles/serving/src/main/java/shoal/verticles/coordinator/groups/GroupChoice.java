@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -17,6 +18,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.ChoiceReport;
+import shoal.codec.group.Distances;
 import shoal.codec.group.GroupExperience;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.group.GroupPlan;
@@ -43,6 +45,7 @@ public final class GroupChoice {
     private final Placer placing;
     private final Surveys surveys;
     private final GroupExperience experience = new GroupExperience();
+    private final Set<NodeId> older = new HashSet<>();
 
     /**
      * A pipeline to choose groups for.
@@ -68,6 +71,16 @@ public final class GroupChoice {
         surveys = new Surveys(endpoint, members);
     }
 
+    /** A node is given its orders. @param current whether it has {@link shoal.codec.wire.Feature#GROUP_RATES} */
+    void met(NodeId node, boolean current) {
+        older.retainAll(members.ids());
+        if (current) {
+            older.remove(node);
+        } else {
+            older.add(node);
+        }
+    }
+
     boolean isOff() {
         return profile.coordinator().groups().equals("never");
     }
@@ -86,7 +99,7 @@ public final class GroupChoice {
         }
         GroupFacts facts = facts(layout, reports);
         // Forced groups do not depend on their ways.
-        return (facts.isForced() ? onWorker(() -> unsurveyed(facts, LinkTimes.LOCAL)) : surveyed(facts))
+        return (facts.isForced() ? onWorker(() -> unsurveyed(facts, LinkTimes.LOCAL)) : surveyed(facts, present))
                 .compose(question ->
                         onWorker(() -> orders(facts, question, GroupPlanner.plan(question, crews(layout, present)))));
     }
@@ -101,7 +114,7 @@ public final class GroupChoice {
             return Future.succeededFuture(Map.of());
         }
         GroupFacts facts = facts(layout, reports);
-        return surveyed(facts)
+        return surveyed(facts, present)
                 .compose(question -> onWorker(() -> {
                     GroupPlan chosen = GroupPlanner.plan(question, crews(layout, present));
                     List<Assignment> orders = orders(facts, question, chosen);
@@ -126,7 +139,7 @@ public final class GroupChoice {
     }
 
     /** Where no node could help, nothing is surveyed, and no node opens its port. */
-    private Future<GroupQuestion> surveyed(GroupFacts facts) {
+    private Future<GroupQuestion> surveyed(GroupFacts facts, List<Groups.Formed> present) {
         LinkTimes pinged = placing.links();
         return onWorker(() -> {
                     var ways = new HashSet<>(GroupPlanner.ways(unsurveyed(facts, pinged)));
@@ -135,19 +148,34 @@ public final class GroupChoice {
                     return ways;
                 })
                 .compose(surveys::measure)
-                .compose(_ -> {
-                    var unlinked = new HashMap<>(surveys.distances().unreachable());
-                    experience
-                            .unlinked(System.nanoTime())
-                            .forEach(pair ->
-                                    unlinked.putIfAbsent(pair, "its leader could not link it, and tries again later"));
-                    var ways = new GroupFacts.Ways(
-                            placing.links(),
-                            surveys.distances().roundTrips(),
-                            surveys.distances().bitsPerSecond(),
-                            unlinked);
-                    return onWorker(() -> facts.question(ways));
-                });
+                .compose(_ -> question(facts, Map.of()))
+                .compose(hoped -> onWorker(() -> GroupPlanner.waysToGauge(hoped)))
+                .compose(ways -> surveys.gauge(withoutRunning(ways, present), () -> false)
+                        .compose(_ -> question(facts, surveys.rates().awaited(ways))));
+    }
+
+    /** A running group is judged by its own times, and the fetch of its rows would lower a measurement. */
+    private static Set<Distances.Way> withoutRunning(Set<Distances.Way> ways, List<Groups.Formed> present) {
+        return ways.stream()
+                .filter(way -> present.stream()
+                        .map(Groups.Formed::group)
+                        .noneMatch(group -> group.rankOf(way.from()) >= 0 && group.rankOf(way.to()) >= 0))
+                .collect(Collectors.toSet());
+    }
+
+    /** @param unmeasured pairs that must wait for the rate of their link */
+    private Future<GroupQuestion> question(GroupFacts facts, Map<Set<NodeId>, String> unmeasured) {
+        var unlinked = new HashMap<>(unmeasured);
+        experience
+                .unlinked(System.nanoTime())
+                .forEach(pair -> unlinked.put(pair, "its leader could not link it, and tries again later"));
+        unlinked.putAll(surveys.distances().unreachable());
+        var ways = new GroupFacts.Ways(
+                placing.links(),
+                surveys.distances().roundTrips(),
+                surveys.rates().over(surveys.distances().bitsPerSecond()),
+                unlinked);
+        return onWorker(() -> facts.question(ways));
     }
 
     private GroupFacts facts(Layout layout, Map<NodeId, GroupMessage.Report> reports) {
@@ -175,7 +203,7 @@ public final class GroupChoice {
                 layout,
                 nodes,
                 reports,
-                new GroupFacts.Lessons(busy, paces, experience.exchanges()));
+                new GroupFacts.Lessons(busy, paces, experience.exchanges(), Set.copyOf(older)));
     }
 
     /** For each stage the group that runs it now, or its node alone. */
@@ -192,7 +220,8 @@ public final class GroupChoice {
         return present.stream()
                 .map(Groups.Formed::group)
                 .filter(group -> group.layers().equals(layers) && group.leader().equals(leader))
-                .map(group -> new Crew(group.members().stream().map(Contact::id).toList(), group.deal()))
+                .map(group ->
+                        new Crew(group.members().stream().map(Contact::id).toList(), group.deal(), group.serves()))
                 .findFirst();
     }
 
@@ -213,7 +242,8 @@ public final class GroupChoice {
                                 .map(node -> Objects.requireNonNull(contacts.get(node)))
                                 .toList(),
                         crew.deal(),
-                        question.forced()));
+                        question.forced(),
+                        crew.serves()));
             }
         }
         return orders;

@@ -47,8 +47,13 @@ record GroupFacts(
      * @param busy why nodes have no time for groups
      * @param paces as {@link shoal.codec.group.GroupExperience#pace}
      * @param exchanges as running leaders have counted them
+     * @param older nodes that would compute every step together, whatever they are told
      */
-    record Lessons(Map<NodeId, String> busy, Map<NodeId, Double> paces, Map<LayerRange, Integer> exchanges) {}
+    record Lessons(
+            Map<NodeId, String> busy,
+            Map<NodeId, Double> paces,
+            Map<LayerRange, Integer> exchanges,
+            Set<NodeId> older) {}
 
     /**
      * What is known of the network.
@@ -144,6 +149,8 @@ record GroupFacts(
             return unfit(node);
         } else if (!report.leads()) {
             return "its layers run on a device";
+        } else if (!isForced() && lessons.older().contains(node.node())) {
+            return "its version cannot keep a group to the steps that it speeds up; update it";
         } else if (model.isMixture()
                 && (bytes > Placer.memoryFor(model, node)
                         || paging != null && paging.limitBytes() > 0

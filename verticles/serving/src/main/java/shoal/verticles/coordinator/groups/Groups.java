@@ -26,6 +26,7 @@ import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.group.Serves;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
@@ -191,7 +192,7 @@ public final class Groups {
         for (Assignment group : chosen) {
             if (!ordered.contains(group)) {
                 LOG.info(
-                        "layers {} are computed together by {}",
+                        "layers {} are computed together by {}{}",
                         group.layers(),
                         IntStream.range(0, group.members().size())
                                 .mapToObj(rank -> group.members().get(rank).id().toShortHex() + " ("
@@ -199,7 +200,12 @@ public final class Groups {
                                                 * Division.asPlanned(group.deal())
                                                         .share(rank)
                                                 / Deal.WHOLE) + " %)")
-                                .collect(Collectors.joining(", ")));
+                                .collect(Collectors.joining(", ")),
+                        switch (group.serves()) {
+                            case ALL -> "";
+                            case ANSWERS -> ", for answers only";
+                            case PROMPTS -> ", for prompts only";
+                        });
             }
         }
         for (Assignment group : ordered) {
@@ -239,9 +245,20 @@ public final class Groups {
         List<Assignment> all =
                 Stream.concat(groups.stream(), orders.others(this, node.id())).toList();
         return endpoint.connect(node)
-                .compose(peer -> peer.has(Feature.GROUPS)
-                        ? peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Orders(all)), ANSWER)
-                        : Future.failedFuture("it is too old"))
+                .compose(peer -> {
+                    if (!peer.has(Feature.GROUPS)) {
+                        return Future.failedFuture("it is too old");
+                    }
+                    boolean current = peer.has(Feature.GROUP_RATES);
+                    choice.met(node.id(), current);
+                    // An older node is only a helper in a group for some steps, and need not know which.
+                    List<Assignment> told = current
+                            ? all
+                            : all.stream()
+                                    .map(group -> group.serving(Serves.ALL))
+                                    .toList();
+                    return peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Orders(told)), ANSWER);
+                })
                 .timeout(ANSWER.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(frame -> GroupCodec.read(frame) instanceof GroupMessage.Report report
                                 && report.groups().size() == all.size()

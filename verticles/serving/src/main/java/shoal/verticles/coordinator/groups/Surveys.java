@@ -3,16 +3,22 @@ package shoal.verticles.coordinator.groups;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Distances;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.group.LinkRates;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.nodes.Members;
 import shoal.verticles.peer.Peers;
@@ -25,6 +31,10 @@ final class Surveys {
     private final Peers endpoint;
     private final Members members;
     private final Distances distances = new Distances();
+    private final LinkRates rates = new LinkRates();
+
+    /** Rounds of measuring rates follow each other, since each would lower the other. */
+    private Future<?> gauging = Future.succeededFuture();
 
     Surveys(Peers endpoint, Members members) {
         this.endpoint = endpoint;
@@ -33,6 +43,10 @@ final class Surveys {
 
     Distances distances() {
         return distances;
+    }
+
+    LinkRates rates() {
+        return rates;
     }
 
     /** Times those of the ways that are due. The future never fails. */
@@ -49,6 +63,62 @@ final class Surveys {
             }
         }
         return Future.join(asked).otherwiseEmpty();
+    }
+
+    /**
+     * Measures the rates of those ways that are due. Ways without a common end are measured at once. The future never fails.
+     *
+     * @param answering no measurement begins while this holds
+     */
+    Future<?> gauge(Set<Distances.Way> ways, BooleanSupplier answering) {
+        gauging = gauging.transform(_ -> {
+            rates.retain(members.ids());
+            var free = new HashMap<NodeId, Future<?>>();
+            for (Distances.Way way : ways) {
+                Future<?> done = Future.join(
+                                free.getOrDefault(way.from(), Future.succeededFuture()),
+                                free.getOrDefault(way.to(), Future.succeededFuture()))
+                        .transform(_ -> answering.getAsBoolean() ? Future.succeededFuture() : gauge(way));
+                free.put(way.from(), done);
+                free.put(way.to(), done);
+            }
+            return Future.join(List.copyOf(free.values())).otherwiseEmpty();
+        });
+        return gauging;
+    }
+
+    private Future<Void> gauge(Distances.Way way) {
+        Result.Capabilities from = members.get(way.from());
+        Result.Capabilities to = members.get(way.to());
+        if (from == null || to == null || !rates.isDue(way, System.nanoTime())) {
+            return Future.succeededFuture();
+        }
+        return endpoint.connect(from.contact())
+                .compose(peer -> peer.has(Feature.GROUP_RATES)
+                        ? peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Gauge(to.contact())), ANSWER)
+                                .map(GroupCodec::read)
+                        : Future.<GroupMessage>succeededFuture(GroupMessage.Rate.UNKNOWN))
+                .timeout(ANSWER.toMillis(), TimeUnit.MILLISECONDS)
+                .compose(answer -> answer instanceof GroupMessage.Rate found
+                        ? Future.succeededFuture(found)
+                        : Future.failedFuture("it answered another question"))
+                .onSuccess(found -> {
+                    rates.measured(way, found, System.nanoTime());
+                    LOG.debug("{} carries {} Mbit/s", name(way), found.bitsPerSecond() / 1_000_000);
+                })
+                .onFailure(failure -> {
+                    rates.failed(way, System.nanoTime());
+                    LOG.info(
+                            "{} was not measured: {}",
+                            name(way),
+                            Bounds.printable(String.valueOf(failure.getMessage())));
+                })
+                .mapEmpty();
+    }
+
+    private static String name(Distances.Way way) {
+        return "the link from node " + way.from().toShortHex() + " to "
+                + way.to().toShortHex();
     }
 
     private Future<GroupMessage.Distance> ask(Contact from, Contact to) {

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -34,6 +35,7 @@ class GroupFactsTest {
 
     private final List<Result.Capabilities> nodes = new ArrayList<>();
     private final Map<NodeId, Report> reports = new HashMap<>();
+    private final Set<NodeId> older = new HashSet<>();
     private final Map<NodeId, String> busy = new HashMap<>();
     private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
 
@@ -82,7 +84,7 @@ class GroupFactsTest {
         Stream.of(keys).forEach(reader::set);
         var layout = new GroupChoice.Layout(
                 model, model.shardRanges(), List.of(nodes.getFirst().node()), 1);
-        var lessons = new GroupFacts.Lessons(busy, Map.of(), Map.of());
+        var lessons = new GroupFacts.Lessons(busy, Map.of(), Map.of(), older);
         return new GroupFacts(reader.read(), COORDINATOR, layout, nodes, reports, lessons)
                 .question(new GroupFacts.Ways(LinkTimes.LOCAL, roundTrips, Map.of(), Map.of()));
     }
@@ -139,5 +141,14 @@ class GroupFactsTest {
         assertEquals(1_000_000, ways.nanos(other, own));
         assertEquals(1_000_000, ways.nanos(COORDINATOR.id(), other));
         assertEquals(LinkTimes.LOCAL_NANOS, ways.nanos(COORDINATOR.id(), own));
+    }
+
+    @Test
+    void anOlderNodeHelpsButLeadsOnlyByForce() {
+        NodeId old = node("192.0.2.1", CPU);
+        older.add(old);
+        assertEquals("", question().nodes().get(old).cannotHelp());
+        assertNotEquals("", question().nodes().get(old).cannotLead());
+        assertEquals("", question("coordinator.groups=always").nodes().get(old).cannotLead());
     }
 }
