@@ -9,7 +9,7 @@ import java.util.Set;
 import shoal.codec.base.NodeId;
 
 /** Adds a replica of a model while it has more requests than coordinators that serve them, and ends them when that has long been over. */
-final class Replicas {
+public final class Replicas {
     /** A shorter rush is over before a replica could help. */
     private static final long RUSH_NANOS = Duration.ofSeconds(3).toNanos();
 
@@ -19,10 +19,27 @@ final class Replicas {
     /** Then the machines serve a single answer better, as its spares and helpers. */
     private static final long CALM_NANOS = Duration.ofMinutes(2).toNanos();
 
+    /** A step mostly waits for memory, so each further answer in it adds only about this part of its time. */
+    private static final double FURTHER_ANSWER = 0.2;
+
     private final Map<String, Rush> rushes = new HashMap<>();
     private final Map<String, Long> sharedNanos = new HashMap<>();
 
     private record Rush(long sinceNanos, long lastNanos) {}
+
+    Replicas() {}
+
+    /**
+     * The part of the pipeline's speed that a further replica needs, so that its clients are no slower than they are without it. Requests are
+     * spread evenly whatever the speeds, so all that it offers them is a smaller batch.
+     *
+     * @param requests that the pipeline has now
+     * @param replicas that serve beside it already
+     */
+    public static double leastSpeed(int requests, int replicas) {
+        double then = Math.max(1, requests * (replicas + 1.0) / (replicas + 2));
+        return (1 + FURTHER_ANSWER * (then - 1)) / (1 + FURTHER_ANSWER * (Math.max(1, requests) - 1));
+    }
 
     void retain(Set<String> files) {
         rushes.keySet().retainAll(files);
