@@ -831,7 +831,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         long sum = result.busyMicros().stream().mapToLong(Integer::longValue).sum();
         long between = (nowNanos - batch.sentNanos) / 1000 - sum;
         cost.learn(batch.tokens, result.busyMicros(), between, (batch.hasPart || batch.runsAhead()) && !batch.alone);
-        speculation.learn(batch, result.busyMicros(), sum);
+        speculation.learn(batch, result.busyMicros(), sum, between);
         batching.learn(batch, result.busyMicros(), sum + (batch.alone ? between : cost.betweenMicros()));
         if (batch.alone && batch.tokens == 1) {
             hops.add(between, stages + 1);

@@ -72,7 +72,8 @@ final class Speculation {
         return wakeNanos;
     }
 
-    void learn(MicroBatch batch, List<Integer> busyMicros, long allMicros) {
+    /** @param betweenMicros the rest of its round trip */
+    void learn(MicroBatch batch, List<Integer> busyMicros, long allMicros, long betweenMicros) {
         if (batch.hasPart) {
             if (batch.slices.getLast().sample()) {
                 policy.costs().expectJump();

@@ -97,6 +97,10 @@ final class ServingWorld extends PlainSurroundings {
     double noise;
 
     int hopMicros = 100;
+
+    /** How long one token's activation occupies the link between two stages. */
+    int activationMicros;
+
     double loss;
     double rightGuesses = 0.7;
     double doubled;
@@ -130,6 +134,7 @@ final class ServingWorld extends PlainSurroundings {
     private final SimMachine<EngineInput, EngineEffect> driver;
     private final StageModel[] machines;
     private final long[] busyUntil;
+    private final long[] sendsUntil;
     private final Map<String, Long> lastArrival = new HashMap<>();
     private final Set<Integer> underWay = new HashSet<>();
     private Epoch epoch = Epoch.FIRST;
@@ -175,6 +180,7 @@ final class ServingWorld extends PlainSurroundings {
         driver = simulation.drive(engine, new EngineInput.Tick(), this::carryOut);
         machines = new StageModel[stages];
         busyUntil = new long[stages];
+        sendsUntil = new long[stages];
     }
 
     static Scheduler.Settings settings(int maxActive, int maxKept) {
@@ -554,11 +560,21 @@ final class ServingWorld extends PlainSurroundings {
                     busyUntil[slot] = Math.max(busyUntil[slot], simulation.nowNanos()) + 1000L * micros;
                     simulation.at(busyUntil[slot], () -> {
                         if (machine.alive) {
-                            machine.take(frame, micros, next -> toStage(slot, slot + 1, next), back);
+                            machine.take(frame, micros, next -> overLink(slot, next), back);
                         }
                     });
                 },
                 now);
+    }
+
+    private void overLink(int from, Frame frame) {
+        if (activationMicros == 0 || !(frame instanceof Frame.Activation activation)) {
+            toStage(from, from + 1, frame);
+            return;
+        }
+        long nanos = 1000L * activationMicros * activation.head().tokenCount();
+        sendsUntil[from] = Math.max(sendsUntil[from], simulation.nowNanos()) + nanos;
+        simulation.at(sendsUntil[from], () -> toStage(from, from + 1, frame));
     }
 
     private int micros(BatchHead head) {
