@@ -7,6 +7,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.draft.DraftPolicy;
+import shoal.codec.draft.LinkCost;
 import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
 import shoal.codec.draft.StepCosts;
@@ -21,11 +22,17 @@ final class Speculation {
     private static final int LEAST_GRAMMAR_STEP_MICROS = 5000;
     /** A step waits for an answer for this multiple of its expected time, and a plain step's time. */
     private static final int PATIENCE = 3;
+    /** Links count as full if plain steps occupy them for this share of a round trip. */
+    private static final double FULL_LINKS = 0.5;
 
     private final Residents residents;
     private final CostModel cost;
     private final DraftPolicy policy = new DraftPolicy();
     private final RunAhead runAhead;
+    private final LinkCost links = new LinkCost();
+    /** The last micro-batch that went into an empty pipeline. It has waited for nothing but the links. */
+    private @Nullable MicroBatch leading;
+
     private Proposer lookup;
     private BooleanSupplier hasModel = () -> false;
     private boolean asksGrammars;
@@ -74,17 +81,22 @@ final class Speculation {
 
     /** @param betweenMicros the rest of its round trip */
     void learn(MicroBatch batch, List<Integer> busyMicros, long allMicros, long betweenMicros) {
+        if (batch == leading) {
+            links.learn(batch.tokens, betweenMicros);
+        }
         if (batch.hasPart) {
             if (batch.slices.getLast().sample()) {
                 policy.costs().expectJump();
             }
         } else if (batch.slices.stream()
                 .allMatch(slice -> slice.tokenCount() == 1 + slice.drafted().size())) {
+            // The policy knows the links' time for one token, so what further ones add there counts as the step's own.
+            long added = Math.round(links.addedMicros(batch.tokens));
             policy.learn(
                     batch.tokens,
                     batch.tokens > batch.slices.size(),
                     batch.slices.stream().mapToInt(Slice::guesses).sum(),
-                    allMicros);
+                    allMicros + added);
             runAhead.learn(Collections.max(busyMicros), allMicros);
         }
     }
@@ -98,6 +110,7 @@ final class Speculation {
     }
 
     void sent(MicroBatch batch) {
+        leading = batch.alone ? batch : leading;
         if (cost.isKnown() && batch.refill == null) {
             runAhead.sent(batch);
         }
@@ -245,7 +258,15 @@ final class Speculation {
                 && sequence.decodes()
                 && sequence.isRefilled()
                 && (!isCrowded || isFar())
+                && !answersFillLinks()
                 && (!traits.hasStrangers() || canHide(sequence));
+    }
+
+    /** Then a wrong token takes the place of another answer's, which a single step's time does not show. Wi-Fi carries one hop at a time. */
+    private boolean answersFillLinks() {
+        int answers = residents.active().size();
+        return answers > 1
+                && answers * links.addedMicros(2) > FULL_LINKS * (policy.costs().micros(1) + cost.betweenMicros());
     }
 
     private int longestDraft() {

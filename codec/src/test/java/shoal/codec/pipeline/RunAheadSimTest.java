@@ -194,6 +194,41 @@ class RunAheadSimTest {
         assertTrue(nanos[0] / nanos[1] >= leastGain, "gain " + nanos[0] / nanos[1]);
     }
 
+    /** Three fast stages take 30 ms a token together. A 70B model's activation takes 13 ms at 20 Mbit/s, and 2.6 ms at 100. */
+    @ParameterizedTest
+    @CsvSource({
+        "13000, false, 1, 0.3, 0.97",
+        "13000, true, 1, 0.5, 0.97",
+        "13000, true, 3, 0.5, 0.97",
+        "13000, false, 3, 0.5, 0.97",
+        "13000, true, 1, 0.97, 2",
+        "13000, true, 2, 0.3, 0.97",
+        "13000, true, 6, 0.5, 0.97",
+        "2600, true, 1, 0.7, 1.3"
+    })
+    void draftsDoNotClogASlowLink(
+            int activationMicros, boolean runsAhead, int answers, double right, double leastGain) {
+        double[] nanos = new double[2];
+        for (int drafts = 0; drafts < 2; drafts++) {
+            var world = new ServingWorld(7, 3, ServingWorld.settings(8, 4));
+            world.endTokens = Set.of();
+            world.runsAhead = runsAhead;
+            world.drafts = drafts == 1;
+            world.looksUp = true;
+            world.rightGuesses = right;
+            world.fixedMicros = 10_000;
+            world.activationMicros = activationMicros;
+            world.start();
+            for (int i = 1; i <= answers; i++) {
+                world.submit(i, world.randomPrompt(20), 400, false, "user");
+            }
+            world.runUntil(world::allOver);
+            nanos[drafts] = world.simulation.nowNanos();
+            world.check("slow link");
+        }
+        assertTrue(nanos[0] / nanos[1] >= leastGain, "gain " + nanos[0] / nanos[1]);
+    }
+
     @Test
     void guessingBeginsAtOnceWhenAFarNodeTakesOver() {
         ServingWorld world = far(6);
