@@ -16,6 +16,7 @@ import shoal.codec.command.Result;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.residency.Replicas;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.Runner;
 import shoal.codec.serving.Coordinator;
@@ -36,9 +37,6 @@ final class Tenancy {
 
     /** New offers of the stages cost the prefix cache, so a change below this part of a node's memory is let be. */
     private static final int NOTABLE_PART = 10;
-
-    /** A replica's clients get at least this share of the best machine's speed. */
-    private static final double LEAST_SPEED = 0.4;
 
     private final Peers peers;
     private final Profile profile;
@@ -230,7 +228,7 @@ final class Tenancy {
                 task.replica(),
                 busy,
                 nodes,
-                busy && !nodes.isEmpty() ? candidates(nodes) : List.of(),
+                busy && !nodes.isEmpty() ? candidates(nodes, state.requestCount()) : List.of(),
                 now == Runner.State.LOADING
                         ? state.upkeep().awaited()
                         : now == Runner.State.STUCK
@@ -257,7 +255,7 @@ final class Tenancy {
     }
 
     /** No other node could audit a replica, and it would have a private swarm's first and last layers. */
-    private List<NodeId> candidates(List<NodeId> computing) {
+    private List<NodeId> candidates(List<NodeId> computing, int requests) {
         Profile.Coordinator wishes = profile.coordinator();
         if (members.ids().size() < 2
                 || !wishes.replicas()
@@ -271,12 +269,14 @@ final class Tenancy {
                 .filter(node -> !node.onBattery()
                         && Placer.memoryFor(model, node) >= weightsBytes() + weightsBytes() / NOTABLE_PART)
                 .toList();
-        Map<NodeId, LikeSpeeds.Settled> speeds = Placer.speeds(model, able);
+        Map<NodeId, LikeSpeeds.Settled> speeds = Placer.speeds(model, members.working());
         ToDoubleFunction<NodeId> speed =
                 id -> speeds.get(id) instanceof LikeSpeeds.Settled known ? known.bytesPerSecond() : 0;
-        double best = speeds.keySet().stream().mapToDouble(speed).max().orElse(0);
+        double least = Replicas.leastSpeed(requests, barred.size())
+                * computing.stream().mapToDouble(speed).max().orElse(0);
         List<Result.Capabilities> fast = able.stream()
-                .filter(node -> speed.applyAsDouble(node.node()) >= LEAST_SPEED * best)
+                .filter(node ->
+                        !(speeds.get(node.node()) instanceof LikeSpeeds.Settled known) || known.atMost() >= least)
                 .toList();
         // A node of the pipeline can go only if another has all layers ready.
         return fast.stream()
