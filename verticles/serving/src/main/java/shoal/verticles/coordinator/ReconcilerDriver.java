@@ -107,7 +107,13 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
                 endpoint,
                 members,
                 orders,
-                new GroupChoice(endpoint, placing, profile, members, expertOrders),
+                new GroupChoice(
+                        endpoint,
+                        placing,
+                        profile,
+                        members,
+                        expertOrders,
+                        () -> driver.state() instanceof Coordinator state && state.requestCount() > 0),
                 this::layout);
         audits.oversee(groups);
     }

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.Contact;
@@ -44,6 +45,7 @@ public final class GroupChoice {
     private final ExpertOrders experts;
     private final Placer placing;
     private final Surveys surveys;
+    private final BooleanSupplier answering;
     private final GroupExperience experience = new GroupExperience();
     private final Set<NodeId> older = new HashSet<>();
 
@@ -62,7 +64,15 @@ public final class GroupChoice {
         }
     }
 
-    public GroupChoice(Peers endpoint, Placer placing, Profile profile, Members members, ExpertOrders experts) {
+    /** @param answering whether the model has requests; no link's rate is measured then */
+    public GroupChoice(
+            Peers endpoint,
+            Placer placing,
+            Profile profile,
+            Members members,
+            ExpertOrders experts,
+            BooleanSupplier answering) {
+        this.answering = answering;
         this.endpoint = endpoint;
         this.profile = profile;
         this.members = members;
@@ -150,7 +160,7 @@ public final class GroupChoice {
                 .compose(surveys::measure)
                 .compose(_ -> question(facts, Map.of()))
                 .compose(hoped -> onWorker(() -> GroupPlanner.waysToGauge(hoped)))
-                .compose(ways -> surveys.gauge(withoutRunning(ways, present), () -> false)
+                .compose(ways -> surveys.gauge(withoutRunning(ways, present), answering)
                         .compose(_ -> question(facts, surveys.rates().awaited(ways))));
     }
 
