@@ -104,7 +104,7 @@ final class Surveys {
                         : Future.failedFuture("it answered another question"))
                 .onSuccess(found -> {
                     rates.measured(way, found, System.nanoTime());
-                    LOG.debug("{} carries {} Mbit/s", name(way), found.bitsPerSecond() / 1_000_000);
+                    LOG.info("{} carries {} Mbit/s", name(way), found.bitsPerSecond() / 1_000_000);
                 })
                 .onFailure(failure -> {
                     rates.failed(way, System.nanoTime());
