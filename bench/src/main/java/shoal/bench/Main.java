@@ -20,6 +20,7 @@ import shoal.bench.scale.ClusterCommand;
 import shoal.bench.scale.DhtCommand;
 import shoal.bench.scale.SwarmCommand;
 import shoal.bench.serving.DailyCommand;
+import shoal.bench.serving.HomeCommand;
 import shoal.bench.serving.LoadsCommand;
 import shoal.bench.serving.ServingCommand;
 import shoal.verticles.cli.Relaunch;
@@ -46,6 +47,7 @@ import shoal.verticles.config.Home;
             DhtCommand.class,
             DailyCommand.class,
             LoadsCommand.class,
+            HomeCommand.class,
             ServingCommand.class
         })
 public final class Main implements Runnable {

@@ -36,10 +36,17 @@ final class Client implements AutoCloseable {
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor();
     private final String base;
+    private final Duration silence;
 
     /** @param base URL as the coordinator prints it */
     Client(String base) {
+        this(base, PATIENCE);
+    }
+
+    /** @param silence after which an answer counts as lost */
+    Client(String base, Duration silence) {
         this.base = base;
+        this.silence = silence;
     }
 
     /**
@@ -132,18 +139,18 @@ final class Client implements AutoCloseable {
                 .body();
     }
 
-    private static ObjectNode greedy(int tokens) {
+    static ObjectNode greedy(int tokens) {
         return JSON.createObjectNode().put("max_tokens", tokens).put("temperature", 0);
     }
 
-    private Answer ask(ObjectNode body, IntConsumer heard) throws IOException {
+    Answer ask(ObjectNode body, IntConsumer heard) throws IOException {
         body.put("stream", true);
         body.putObject("stream_options").put("include_usage", true);
         // A blocking connection takes less from the swarm's cores than HttpClient, which hands each token through three
         // threads.
         var request =
                 (HttpURLConnection) URI.create(base + "/completions").toURL().openConnection(Proxy.NO_PROXY);
-        request.setReadTimeout((int) PATIENCE.toMillis());
+        request.setReadTimeout((int) silence.toMillis());
         request.setRequestProperty("Content-Type", "application/json");
         request.setDoOutput(true);
         long asked = System.nanoTime();

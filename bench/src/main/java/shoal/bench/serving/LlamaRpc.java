@@ -13,79 +13,95 @@ import shoal.bench.report.Report;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** llama.cpp's RPC backend on the same machine and model: two rpc-servers, each a share of the layers, beside none. */
+/** llama.cpp's RPC backend on the same model: rpc-servers that each have a share of the layers, beside none. */
 final class LlamaRpc {
-    private static final int SERVERS = 2;
     private static final long START_SECONDS = 30;
 
-    /** Time to open the model and begin. */
-    private static final long KILL_AFTER_SECONDS = 15;
+    /** Time to begin, once the model is loaded. */
+    private static final long KILL_AFTER_SECONDS = 2;
 
     private static final long PATIENCE_SECONDS = 60;
 
     private final Path binaries;
-    private final ServingCommand.Settings settings;
+    private final Task task;
     private final Report report;
     private final Consumer<String> progress;
 
-    LlamaRpc(Path binaries, ServingCommand.Settings settings, Report report, Consumer<String> progress) {
+    LlamaRpc(Path binaries, Task task, Report report, Consumer<String> progress) {
         this.binaries = binaries;
-        this.settings = settings;
+        this.task = task;
         this.report = report;
         this.progress = progress;
     }
 
     private record Rates(double prefill, double decode) {}
 
-    void measure() throws IOException, InterruptedException {
+    /** @param prompt and tokens are counts of tokens */
+    record Task(Path model, int prompt, int tokens, int threads, int rounds) {}
+
+    /** Where a server runs. @param prefix is put before its command */
+    record Host(List<String> prefix, String address) {
+        static final Host LOOPBACK = new Host(List.of(), "127.0.0.1");
+    }
+
+    static void requireIn(Path binaries) throws IOException {
         for (String name : List.of("rpc-server", "llama-bench")) {
             if (!Files.isExecutable(binaries.resolve(name))) {
                 throw new IOException(binaries.resolve(name) + " is missing; build llama.cpp with -DGGML_RPC=ON.");
             }
         }
+    }
+
+    void measure(List<Host> hosts, boolean kills) throws IOException, InterruptedException {
+        requireIn(binaries);
         progress.accept("llama.cpp: one process …");
-        Rates alone = bench(List.of());
+        Rates alone = bench(task, List.of());
         var servers = new ArrayList<Process>();
         var addresses = new ArrayList<String>();
         try {
-            for (int i = 0; i < SERVERS; i++) {
+            for (Host host : hosts) {
                 int port = freePort();
-                servers.add(new ProcessBuilder(
-                                binaries.resolve("rpc-server").toString(),
-                                "-H",
-                                "127.0.0.1",
-                                "-p",
-                                String.valueOf(port),
-                                "-t",
-                                String.valueOf(settings.threads()))
+                var command = new ArrayList<>(host.prefix());
+                command.addAll(List.of(binaries.resolve("rpc-server").toString(), "-H", host.address()));
+                command.addAll(List.of("-p", String.valueOf(port), "-t", String.valueOf(task.threads())));
+                servers.add(new ProcessBuilder(command)
                         .redirectErrorStream(true)
                         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                         .start());
-                addresses.add("127.0.0.1:" + port);
+                addresses.add(host.address() + ":" + port);
             }
             awaitPorts(addresses, servers);
-            progress.accept("llama.cpp: two rpc-servers …");
-            Rates swarm = bench(List.of("--rpc", String.join(",", addresses), "-ngl", "99"));
+            String several = hosts.size() + " rpc-servers";
+            progress.accept("llama.cpp: " + several + " …");
+            List<String> remote = List.of("--rpc", String.join(",", addresses), "-ngl", "99");
+            long begun = System.nanoTime();
+            bench(new Task(task.model(), 0, Home.FIRST_TOKENS, task.threads(), 1), remote);
+            long loadingNanos = System.nanoTime() - begun;
+            Rates swarm = bench(task, remote);
+            report.row("what", "llama.cpp, first answer, " + several, "value", loadingNanos / 1e9, "unit", "s");
             report.row("what", "llama.cpp, decode, one process", "tokens/s", alone.decode());
-            report.row("what", "llama.cpp, decode, two rpc-servers", "tokens/s", swarm.decode());
+            report.row("what", "llama.cpp, decode, " + several, "tokens/s", swarm.decode());
             report.row("what", "llama.cpp, prompt, one process", "tokens/s", alone.prefill());
-            report.row("what", "llama.cpp, prompt, two rpc-servers", "tokens/s", swarm.prefill());
-            report.ratio("llama.cpp: decode, two rpc-servers over one process", swarm.decode() / alone.decode());
-            report.ratio("llama.cpp: prompt, two rpc-servers over one process", swarm.prefill() / alone.prefill());
-            report.note(afterKill(servers.getLast(), addresses));
+            report.row("what", "llama.cpp, prompt, " + several, "tokens/s", swarm.prefill());
+            report.ratio("llama.cpp: decode, " + several + " over one process", swarm.decode() / alone.decode());
+            report.ratio("llama.cpp: prompt, " + several + " over one process", swarm.prefill() / alone.prefill());
+            if (kills) {
+                report.note(afterKill(servers.getLast(), addresses, loadingNanos));
+            }
         } finally {
             servers.forEach(Process::destroyForcibly);
         }
     }
 
     /** Kills a server while tokens are generated, and says what becomes of the client. */
-    private String afterKill(Process victim, List<String> addresses) throws IOException, InterruptedException {
+    private String afterKill(Process victim, List<String> addresses, long loadingNanos)
+            throws IOException, InterruptedException {
         progress.accept("llama.cpp: an rpc-server is killed …");
         Path log = Files.createTempFile("llama-bench-", ".log");
         Process client = new ProcessBuilder(
                         binaries.resolve("llama-bench").toString(),
                         "-m",
-                        settings.model().toString(),
+                        task.model().toString(),
                         "-p",
                         "0",
                         "-n",
@@ -93,7 +109,7 @@ final class LlamaRpc {
                         "-r",
                         "1",
                         "-t",
-                        String.valueOf(settings.threads()),
+                        String.valueOf(task.threads()),
                         "--rpc",
                         String.join(",", addresses),
                         "-ngl",
@@ -102,7 +118,7 @@ final class LlamaRpc {
                 .redirectOutput(log.toFile())
                 .start();
         try {
-            if (client.waitFor(KILL_AFTER_SECONDS, TimeUnit.SECONDS)) {
+            if (client.waitFor(loadingNanos + TimeUnit.SECONDS.toNanos(KILL_AFTER_SECONDS), TimeUnit.NANOSECONDS)) {
                 return "llama.cpp's client ended before an rpc-server was killed";
             }
             long killed = System.nanoTime();
@@ -121,19 +137,19 @@ final class LlamaRpc {
         }
     }
 
-    private Rates bench(List<String> more) throws IOException, InterruptedException {
+    private Rates bench(Task work, List<String> more) throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of(
                 binaries.resolve("llama-bench").toString(),
                 "-m",
-                settings.model().toString(),
+                work.model().toString(),
                 "-p",
-                String.valueOf(settings.prompt()),
+                String.valueOf(work.prompt()),
                 "-n",
-                String.valueOf(settings.tokens()),
+                String.valueOf(work.tokens()),
                 "-t",
-                String.valueOf(settings.threads()),
+                String.valueOf(work.threads()),
                 "-r",
-                String.valueOf(settings.rounds()),
+                String.valueOf(work.rounds()),
                 "-o",
                 "json"));
         command.addAll(more);
@@ -168,10 +184,9 @@ final class LlamaRpc {
             throws IOException, InterruptedException {
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS);
         for (int i = 0; i < addresses.size(); i++) {
-            int port =
-                    Integer.parseInt(addresses.get(i).substring(addresses.get(i).indexOf(':') + 1));
+            String[] address = addresses.get(i).split(":");
             while (true) {
-                try (var _ = new java.net.Socket("127.0.0.1", port)) {
+                try (var _ = new java.net.Socket(address[0], Integer.parseInt(address[1]))) {
                     break;
                 } catch (IOException notYet) {
                     if (!servers.get(i).isAlive() || System.nanoTime() > until) {

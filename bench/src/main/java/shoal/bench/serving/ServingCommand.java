@@ -267,7 +267,9 @@ public final class ServingCommand extends BenchCommand {
         }
         Path binaries = peer;
         if (parts.contains("rpc") && binaries != null) {
-            new LlamaRpc(binaries, settings, report, ServingCommand::progress).measure();
+            var task = new LlamaRpc.Task(settings.model(), prompt, tokens, threads, rounds);
+            new LlamaRpc(binaries, task, report, ServingCommand::progress)
+                    .measure(List.of(LlamaRpc.Host.LOOPBACK, LlamaRpc.Host.LOOPBACK), true);
         }
         return report;
     }

@@ -242,7 +242,7 @@ final class Swarm implements AutoCloseable {
     }
 
     /** The program as users start it, with the notes of its build; or as it lies on the class path. */
-    private static List<String> program(String... flags) {
+    static List<String> program(String... flags) {
         Path jar = FatJar.onClassPath().orElse(null);
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
