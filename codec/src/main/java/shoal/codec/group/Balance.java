@@ -27,10 +27,11 @@ public final class Balance {
     /** Single times are noisy, so the median of this many stands for the leader alone. */
     private static final int ALONE_SAMPLES = 3;
 
-    /** The leader is timed anew after so many windows at first, and at most: its machine may have been busy with a download. */
-    private static final int FIRST_WINDOWS = 2;
+    /** The leader is timed anew after so many windows at least, since its machine may have been busy with a download. */
+    private static final int WINDOWS_BETWEEN_PROBES = 2;
 
-    private static final int MOST_WINDOWS = 64;
+    /** The group first works for this multiple of the last probes' time. They are dear where the leader reads its disk for them. */
+    private static final int WORK_TO_PROBES = 100;
 
     /** A group may lose this part of a window before it is suspended. */
     private static final double ALLOWANCE = 1 / 8.0;
@@ -73,7 +74,8 @@ public final class Balance {
 
     private final Savings savings;
     private long dividedNanos;
-    private int windowsBetweenProbes = FIRST_WINDOWS;
+    private long untilProbesNanos;
+    private boolean probing;
     private int sinceAlone;
     private int seen;
     private int probes;
@@ -112,12 +114,12 @@ public final class Balance {
             Arrays.setAll(restEnds, rank -> restEnds[rank] + passed);
             return Division.alone(deal);
         }
-        if (!forced && sinceAlone > windowsBetweenProbes * tempo.window()) {
-            windowsBetweenProbes = Math.min(MOST_WINDOWS, 4 * windowsBetweenProbes);
+        if (!forced && sinceAlone > WINDOWS_BETWEEN_PROBES * tempo.window() && untilProbesNanos == 0) {
             probeAgain();
         }
         if (comparable && probes > 0 && aloneCosts.size() < ALONE_SAMPLES) {
             probes--;
+            probing = true;
             return Division.alone(deal);
         }
         var used = new ArrayList<Integer>();
@@ -154,6 +156,8 @@ public final class Balance {
      */
     public void alone(long nanos, int size) {
         savings.repay(nanos);
+        untilProbesNanos += probing ? WORK_TO_PROBES * nanos : 0;
+        probing = false;
         if (size > 0) {
             keep(aloneCosts, (double) nanos / size, ALONE_SAMPLES);
             sinceAlone = 0;
@@ -170,6 +174,7 @@ public final class Balance {
         if (seen++ > 0) {
             equalise(sample, nowNanos);
         }
+        untilProbesNanos = Math.max(0, untilProbesNanos - sample.nanos());
         double alone = aloneNanos(sample);
         boolean overdrawn = savings.isOverdrawnBy(sample.nanos(), alone);
         boolean warm = seen > tempo.warmUp();

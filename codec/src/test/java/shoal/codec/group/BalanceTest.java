@@ -31,6 +31,9 @@ class BalanceTest {
     /** What the second helper's link adds. */
     private long farNanos;
 
+    /** What the leader takes more when it computes all rows. */
+    private long diskNanos;
+
     /** Members that share cores slow each other down. */
     private int crowding = 1;
 
@@ -47,8 +50,8 @@ class BalanceTest {
             int size = i % singleIn == 0 ? 1 : 0;
             division = balance.divide(now, size > 0);
             if (division.isAlone()) {
-                now += wholeNanos[0];
-                balance.alone(wholeNanos[0], size);
+                now += wholeNanos[0] + diskNanos;
+                balance.alone(wholeNanos[0] + diskNanos, size);
                 continue;
             }
             var own = new ArrayList<Long>();
@@ -204,5 +207,12 @@ class BalanceTest {
                         new Balance.Sample(division, List.of(MILLI, 2 * MILLI), 2 * MILLI, 2 * MILLI, 1), false, now);
             }
         }
+    }
+
+    @Test
+    void aLeaderWhoseOtherRowsAreOnItsDiskIsSeldomTimed() {
+        diskNanos = 5000 * MILLI;
+        generate(10);
+        assertEquals(108, generate(20_000), 3);
     }
 }

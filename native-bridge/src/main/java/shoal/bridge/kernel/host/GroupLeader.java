@@ -220,9 +220,12 @@ public final class GroupLeader implements AutoCloseable {
         Team helpers = team;
         Division division = Division.alone(deal);
         if (helpers != null) {
-            Division wished = !dry && served
-                    ? balance.divide(begun, size > 0)
-                    : warms || dry && forced ? Division.asPlanned(deal) : Division.alone(deal);
+            Division wished = division;
+            if (warms || dry && forced) {
+                wished = Division.asPlanned(deal);
+            } else if (served) {
+                wished = dry ? latest : balance.divide(begun, size > 0);
+            }
             try {
                 division = order(helpers, wished, batch);
             } catch (MeshException lost) {
@@ -242,7 +245,14 @@ public final class GroupLeader implements AutoCloseable {
             if (sample == null) {
                 division = Division.alone(deal);
             } else {
-                learn(balance, sample, dry);
+                batchesTogether = batchesTogether + 1;
+                if (warms) {
+                    decoding.warmed();
+                    prefill.warmed();
+                } else if (!dry) {
+                    balance.together(sample, isCold(), System.nanoTime());
+                    gain = decoding.gain();
+                }
             }
         }
         count(division, count);
@@ -252,17 +262,6 @@ public final class GroupLeader implements AutoCloseable {
         }
         if (!dry) {
             quietNanos = ended + QUIET_TO_BATCH * (ended - begun);
-        }
-    }
-
-    private void learn(Balance balance, Balance.Sample sample, boolean dry) {
-        batchesTogether = batchesTogether + 1;
-        if (dry) {
-            decoding.warmed();
-            prefill.warmed();
-        } else {
-            balance.together(sample, isCold(), System.nanoTime());
-            gain = decoding.gain();
         }
     }
 
