@@ -47,10 +47,12 @@ final class ChoiceText {
     }
 
     private static void printGroup(JsonNode group, PrintStream out) {
+        String serves = group.path("serves").asString("all");
         out.printf(
                 Locale.ROOT,
-                "    layers %s: %.2f ms, of which %d exchanges take %.2f; %s%n",
+                "    layers %s%s: %.2f ms, of which %d exchanges take %.2f; %s%n",
                 PlanCommand.range(group.path("layers")),
+                serves.equals("all") ? "" : ", for " + serves + " only",
                 group.path("ms").asDouble(),
                 group.path("exchanges").asInt(),
                 group.path("exchanges_ms").asDouble(),
