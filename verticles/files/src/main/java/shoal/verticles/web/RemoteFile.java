@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,6 +17,9 @@ public final class RemoteFile {
     private final WebClient client;
     private final URI address;
     private final AtomicReference<URI> target;
+    private final ReentrantLock resolving = new ReentrantLock();
+    /** Whether the address has the content itself, as that of a mirror may. */
+    private boolean isDirect;
 
     public RemoteFile(WebClient client, URI address) {
         this.client = client;
@@ -28,10 +32,34 @@ public final class RemoteFile {
         URI known = Objects.requireNonNull(target.get());
         WebResponse response = known.equals(address) ? null : askTarget(known, headers, timeout);
         if (response == null) {
-            response = client.get(address, headers, timeout);
+            response = client.get(address, headers.containsKey("Range") ? resolve(timeout) : address, headers, timeout);
             target.set(response.address());
         }
         return response;
+    }
+
+    /**
+     * Returns where to ask for a range. The hub binds a signed target to the range of the request that it answers, so it is asked without
+     * one, and by one thread for all.
+     */
+    private URI resolve(Duration timeout) throws IOException {
+        resolving.lock();
+        try {
+            URI known = Objects.requireNonNull(target.get());
+            if (known.equals(address) && !isDirect) {
+                known = client.redirect(address, RemoteFile::isOfHub, timeout);
+                isDirect = known.equals(address);
+                target.set(known);
+            }
+            return known;
+        } finally {
+            resolving.unlock();
+        }
+    }
+
+    /** Any other server would begin to send the whole file, so it gets the range at once. */
+    private static boolean isOfHub(URI address) {
+        return String.valueOf(address.getRawPath()).contains("/resolve/");
     }
 
     /** Exactly these bytes. A server without ranges sends all before them too, so they should lie near the start. */

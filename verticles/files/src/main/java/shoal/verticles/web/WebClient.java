@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
@@ -76,14 +77,44 @@ public final class WebClient {
                 return response;
             }
             try (response) {
-                if (!REDIRECTS.contains(response.status())
-                        || response.header("Location").isEmpty()) {
-                    throw response.asFailure();
-                }
-                next = follow(next, response.header("Location"));
+                next = targetOf(response);
             }
         }
-        throw new PermanentFailureException(
+        throw endless(address);
+    }
+
+    /**
+     * Follows redirects, without any header of a request, for as long as they lead to addresses that pass the test.
+     *
+     * @return the first address that does not, which has not been asked; or the one that has the content itself
+     */
+    URI redirect(URI address, Predicate<URI> redirects, Duration timeout) throws IOException {
+        URI next = address;
+        for (int hop = 0; hop <= MAX_REDIRECTS; hop++) {
+            if (!redirects.test(next)) {
+                return next;
+            }
+            try (WebResponse response = send(address, next, Map.of(), timeout)) {
+                // Some servers refuse a request for all of a large file with 400.
+                if (response.status() == 200 || response.status() == 400) {
+                    return next;
+                }
+                next = targetOf(response);
+            }
+        }
+        throw endless(address);
+    }
+
+    private static URI targetOf(WebResponse response) throws IOException {
+        if (!REDIRECTS.contains(response.status())
+                || response.header("Location").isEmpty()) {
+            throw response.asFailure();
+        }
+        return follow(response.address(), response.header("Location"));
+    }
+
+    private static PermanentFailureException endless(URI address) {
+        return new PermanentFailureException(
                 WebAddress.shown(address) + " redirects more than " + MAX_REDIRECTS + " times. Check the address.");
     }
 

@@ -19,6 +19,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
@@ -63,6 +65,29 @@ class WebSeedTest {
         assertEquals(
                 List.of("/m.gguf", "/0", "/0", "/0", "/m.gguf", "/1", "/1"),
                 host.requests.stream().map(LocalHub.Request::path).toList());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void resolvesAnAddressOfTheHubOnceAndWithoutARange(boolean redirects) throws IOException {
+        host.fault = exchange -> {
+            String range = String.valueOf(exchange.getRequestHeaders().getFirst("Range"));
+            String path = exchange.getRequestURI().getPath();
+            if (redirects && path.contains("/resolve/")) {
+                return LocalHub.status(exchange, 302, "Location", "/signed/" + range);
+            }
+            return !redirects || path.equals("/signed/null") || path.equals("/signed/" + range)
+                    ? LocalHub.range(exchange, bytes)
+                    : LocalHub.status(exchange, 403, "X", "");
+        };
+        var server = new WebServer(
+                new WebClient(Map.of(), Tokens.NONE), URI.create(host.endpoint() + "/o/m/resolve/main/m.gguf"), null);
+        for (int i = 0; i < 3; i++) {
+            assertArrayEquals(new byte[] {bytes[i]}, server.range(metainfo, i, 1));
+        }
+        assertEquals(
+                List.of("", "bytes=0-0", "bytes=1-1", "bytes=2-2"),
+                host.requests.stream().map(LocalHub.Request::range).toList());
     }
 
     @Test
