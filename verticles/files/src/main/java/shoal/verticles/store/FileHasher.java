@@ -1,22 +1,31 @@
 package shoal.verticles.store;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
+import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.Callable;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.Hash256;
@@ -36,10 +45,44 @@ public final class FileHasher {
     private static final long LARGE_BYTES = 64L << 20;
     private static final int MAX_THREADS = 8; // More threads would wait for memory or disk.
 
+    /** A restart loses one such part of a pass at most, or {@link #LEAST_MARKED_BYTES}. */
+    private static final int BOOKMARKS = 32;
+
+    private static final long LEAST_MARKED_BYTES = 512L << 20;
+    /** The file of an older bookmark has changed or gone. */
+    private static final Duration BOOKMARK_LIFE = Duration.ofDays(7);
+
+    private static final long FOLLOW_MILLIS = 200;
+
     private final BlockHasher hasher;
+    private final @Nullable Path bookmarks;
+    /** The passes that run now, by their subject. A pull and the piece server often find one file at the same moment. */
+    private final Map<String, Pass> passes = new ConcurrentHashMap<>();
+
+    /** Hears of a pass on the thread that has asked for it, and may throw to end it. */
+    public interface Progress {
+        Progress NONE = (_, _, _) -> {};
+
+        void hashed(String file, long done, long total);
+    }
+
+    /** The bytes that a pass hashes. Several threads call it at once. */
+    interface Source {
+        /** Fills what remains of the buffer. */
+        void read(long offset, ByteBuffer target) throws IOException;
+    }
+
+    /** @param result null if it has ended early */
+    private record Pass(AtomicLong doneBytes, CompletableFuture<MerkleTree.@Nullable Result> result) {}
 
     public FileHasher(BlockHasher hasher) {
+        this(hasher, null);
+    }
+
+    /** @param bookmarks the folder in which passes note how far they are; null if each is to begin at zero */
+    FileHasher(BlockHasher hasher, @Nullable Path bookmarks) {
         this.hasher = hasher;
+        this.bookmarks = bookmarks;
     }
 
     BlockHasher blocks() {
@@ -61,61 +104,161 @@ public final class FileHasher {
      * @throws IOException if it changes meanwhile
      */
     Metainfo hash(Path path, Fingerprint before) throws IOException {
+        return hash(path, before, Progress.NONE);
+    }
+
+    Metainfo hash(Path path, Fingerprint before, Progress progress) throws IOException {
         if (before.size() == 0) {
             throw new IOException(path + " is empty; there is nothing to share.");
         }
+        String name = path.getFileName().toString();
         Metainfo metainfo;
         try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
-            Pieces pieces = Pieces.of(before.size());
             metainfo = named(
-                    path.getFileName().toString(),
-                    before.size() < LARGE_BYTES
-                            ? hash(channel, path, pieces)
-                            : hashTogether(
-                                    channel,
-                                    path,
-                                    pieces,
-                                    SHARE_BYTES,
-                                    Math.min(MAX_THREADS, Runtime.getRuntime().availableProcessors())));
+                    name,
+                    hash(
+                            path.toRealPath() + " " + before,
+                            before.size(),
+                            (offset, target) -> FileWriter.readFully(channel, target, offset, path),
+                            done -> progress.hashed(name, done, before.size())));
         }
         before.requireStill(path);
         return metainfo;
     }
 
-    private MerkleTree.Result hash(FileChannel channel, Path path, Pieces pieces) throws IOException {
+    /**
+     * Hashes a large source on all cores, from where an earlier pass has ended.
+     *
+     * @param subject differs for all other bytes
+     */
+    MerkleTree.Result hash(String subject, long size, Source source, LongConsumer progress) throws IOException {
+        Pieces pieces = Pieces.of(size);
+        if (size < LARGE_BYTES) {
+            return hashAlone(source, pieces);
+        }
+        var own = new Pass(new AtomicLong(), new CompletableFuture<>());
+        while (passes.putIfAbsent(subject, own) instanceof Pass other) {
+            if (follow(other, progress) instanceof MerkleTree.Result result) {
+                return result;
+            }
+        }
+        MerkleTree.Result result = null;
+        try {
+            int threads = Math.min(MAX_THREADS, Runtime.getRuntime().availableProcessors());
+            result = hashTogether(source, pieces, SHARE_BYTES, threads, bookmark(subject), done -> {
+                own.doneBytes.set(done);
+                progress.accept(done);
+            });
+            return result;
+        } finally {
+            passes.remove(subject);
+            own.result.complete(result);
+        }
+    }
+
+    private static MerkleTree.@Nullable Result follow(Pass pass, LongConsumer progress) {
+        while (!pass.result.isDone()) {
+            progress.accept(pass.doneBytes.get());
+            pass.result
+                    .copy()
+                    .completeOnTimeout(null, FOLLOW_MILLIS, TimeUnit.MILLISECONDS)
+                    .join();
+        }
+        return pass.result.join();
+    }
+
+    private @Nullable Bookmark bookmark(String subject) {
+        if (bookmarks == null) {
+            return null;
+        }
+        long oldest = System.currentTimeMillis() - BOOKMARK_LIFE.toMillis();
+        for (File file : Objects.requireNonNullElse(bookmarks.toFile().listFiles(), new File[0])) {
+            if (file.lastModified() < oldest) {
+                boolean _ = file.delete();
+            }
+        }
+        return new Bookmark(
+                bookmarks.resolve(
+                        Hash256.sha256(subject.getBytes(StandardCharsets.UTF_8)).toHex()),
+                subject);
+    }
+
+    private MerkleTree.Result hashAlone(Source source, Pieces pieces) throws IOException {
         MerkleTree tree = new MerkleTree(pieces);
         ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
         for (long at = 0; at < pieces.length(); at += BUFFER_BYTES) {
-            buffer.clear().limit((int) Math.min(BUFFER_BYTES, pieces.length() - at));
-            FileWriter.readFully(channel, buffer, at, path);
+            source.read(at, buffer.clear().limit((int) Math.min(BUFFER_BYTES, pieces.length() - at)));
             tree.add(buffer.flip(), hasher);
         }
         return tree.finish();
     }
 
     /**
-     * Hashes a file on several threads.
+     * Hashes on several threads.
      *
      * @param pieces more than one
      * @param shareBytes what a thread takes at a time, rounded up to whole pieces
      */
-    MerkleTree.Result hashTogether(FileChannel channel, Path path, Pieces pieces, int shareBytes, int threads)
+    MerkleTree.Result hashTogether(
+            Source source,
+            Pieces pieces,
+            int shareBytes,
+            int threads,
+            @Nullable Bookmark bookmark,
+            LongConsumer progress)
             throws IOException {
-        var layer = new byte[pieces.layerSize()];
+        byte[] known = bookmark == null ? new byte[0] : bookmark.load();
+        byte[] layer = Arrays.copyOf(known, pieces.layerSize());
         int share = Math.ceilDiv(shareBytes, pieces.pieceLength());
-        var next = new AtomicInteger();
-        Callable<Void> shares = () -> {
-            ByteBuffer buffer = ByteBuffer.allocateDirect(share * pieces.pieceLength());
-            for (int first = next.getAndAdd(share); first < pieces.count(); first = next.getAndAdd(share)) {
-                hashShare(channel, path, pieces, first, Math.min(share, pieces.count() - first), buffer.clear(), layer);
-            }
-            return null;
-        };
+        int done = known.length / Hash256.SIZE_BYTES;
+        int marked = done;
+        long stride = Math.max(pieces.count() / BOOKMARKS, LEAST_MARKED_BYTES / pieces.pieceLength());
+        var buffers = ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(share * pieces.pieceLength()));
+        var shares = new ArrayDeque<Future<Integer>>();
         try (var together = Executors.newFixedThreadPool(
                 threads, Thread.ofPlatform().daemon().name("hash-", 0).factory())) {
-            for (Future<Void> done : together.invokeAll(Collections.nCopies(threads, shares))) {
-                done.get();
+            for (int next = done; next < pieces.count(); next += share) {
+                int first = next;
+                int count = Math.min(share, pieces.count() - first);
+                shares.add(together.submit(() -> {
+                    hashShare(source, pieces, first, count, buffers.get().clear(), layer);
+                    return first + count;
+                }));
             }
+            try {
+                while (!shares.isEmpty()) {
+                    done = await(shares.remove());
+                    if (done - marked >= stride) {
+                        mark(bookmark, layer, done);
+                        marked = done;
+                    }
+                    progress.accept(Math.min(pieces.length(), (long) done * pieces.pieceLength()));
+                }
+            } catch (IOException | RuntimeException ended) {
+                shares.forEach(waiting -> waiting.cancel(false));
+                mark(bookmark, layer, done);
+                throw ended;
+            }
+        }
+        if (bookmark != null) {
+            bookmark.delete();
+        }
+        return new MerkleTree.Result(pieces, MerkleTree.rootOfLayer(pieces, layer, hasher), layer);
+    }
+
+    private static void mark(@Nullable Bookmark bookmark, byte[] layer, int pieces) {
+        try {
+            if (bookmark != null) {
+                bookmark.save(Arrays.copyOf(layer, pieces * Hash256.SIZE_BYTES));
+            }
+        } catch (IOException full) {
+            // A file that lies elsewhere can be served from a full disk. Only a restart would cost more.
+        }
+    }
+
+    private static int await(Future<Integer> share) throws IOException {
+        try {
+            return share.get();
         } catch (ExecutionException failure) {
             if (failure.getCause() instanceof IOException unreadable) {
                 throw unreadable;
@@ -123,19 +266,17 @@ public final class FileHasher {
             throw new IllegalStateException(failure);
         } catch (InterruptedException ended) {
             Thread.currentThread().interrupt();
-            throw new IOException(path + " was not hashed: the thread was told to end", ended);
+            throw new IOException("the file was not hashed: the thread was told to end", ended);
         }
-        return new MerkleTree.Result(pieces, MerkleTree.rootOfLayer(pieces, layer, hasher), layer);
     }
 
     /** Hashes count pieces from first on, into their places in layer. */
-    private void hashShare(
-            FileChannel channel, Path path, Pieces pieces, int first, int count, ByteBuffer buffer, byte[] layer)
+    private void hashShare(Source source, Pieces pieces, int first, int count, ByteBuffer buffer, byte[] layer)
             throws IOException {
         int last = first + count - 1;
         long offset = pieces.offsetOf(first);
         buffer.limit((int) (pieces.offsetOf(last) + pieces.sizeOf(last) - offset));
-        FileWriter.readFully(channel, buffer, offset, path);
+        source.read(offset, buffer);
         var leaves = new byte[Hash256.SIZE_BYTES * Math.ceilDiv(buffer.flip().remaining(), Pieces.BLOCK_SIZE)];
         hasher.hash(buffer, leaves, 0);
         int whole = pieces.blockCountOf(last) == pieces.blocksPerPiece() ? count : count - 1;

@@ -6,12 +6,21 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.hash.BlockHashers;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
+import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 
 class FileHasherTest {
@@ -51,12 +61,68 @@ class FileHasherTest {
         MerkleTree.Result right = tree.finish();
         try (FileChannel channel = FileChannel.open(file)) {
             for (int threads : new int[] {1, 2, 5}) {
-                MerkleTree.Result found =
-                        new FileHasher(BlockHashers.best()).hashTogether(channel, file, pieces, 3 * PIECE - 5, threads);
+                MerkleTree.Result found = new FileHasher(BlockHashers.best())
+                        .hashTogether(source(channel, file), pieces, 3 * PIECE - 5, threads, null, _ -> {});
                 assertEquals(right.piecesRoot(), found.piecesRoot(), threads + " threads");
                 assertArrayEquals(right.pieceLayer(), found.pieceLayer(), threads + " threads");
             }
         }
+    }
+
+    private static FileHasher.Source source(FileChannel channel, Path file) {
+        return (offset, target) -> FileWriter.readFully(channel, target, offset, file);
+    }
+
+    @Test
+    void aPassGoesOnWhereItWasEndedUnlessTheFileHasChanged() throws IOException {
+        Path file = directory.resolve("model.gguf");
+        long size = (64L << 20) + 5;
+        try (var out = new RandomAccessFile(file.toFile(), "rw")) {
+            out.write(1);
+            out.setLength(size);
+        }
+        Path bookmarks = directory.resolve("hashing");
+        for (boolean changes : new boolean[] {false, true}) {
+            assertThrows(
+                    CancellationException.class,
+                    () -> new FileHasher(BlockHashers.best(), bookmarks)
+                            .hash(file, Fingerprint.of(file), (_, done, _) -> {
+                                if (done >= 40 << 20) {
+                                    throw new CancellationException();
+                                }
+                            }));
+            if (changes) {
+                Files.write(file, new byte[] {2}, StandardOpenOption.WRITE);
+                Files.setLastModifiedTime(file, FileTime.fromMillis(0));
+            }
+            var told = new ArrayList<Long>();
+            Metainfo found = new FileHasher(BlockHashers.best(), bookmarks)
+                    .hash(file, Fingerprint.of(file), (_, done, _) -> told.add(done));
+            assertEquals(new FileHasher(BlockHashers.best()).hash(file).piecesRoot(), found.piecesRoot());
+            assertEquals(List.of(changes ? 4L << 20 : 44L << 20, size), List.of(told.getFirst(), told.getLast()));
+            assertEquals(changes ? 1 : 0, bookmarks.toFile().list().length);
+        }
+    }
+
+    @Test
+    void aSecondCallerFollowsThePassThatRuns() throws Exception {
+        var hasher = new FileHasher(BlockHashers.best());
+        long size = 64L << 20;
+        var read = new AtomicLong();
+        FileHasher.Source zeros = (_, target) -> {
+            read.addAndGet(target.remaining());
+            target.put(new byte[target.remaining()]);
+        };
+        var follows = new CompletableFuture<Boolean>();
+        var second = new FutureTask<>(() -> hasher.hash("zeros", size, zeros, _ -> follows.complete(true)));
+        MerkleTree.Result first = hasher.hash("zeros", size, zeros, _ -> {
+            if (!follows.isDone()) {
+                Thread.startVirtualThread(second);
+                follows.orTimeout(60, TimeUnit.SECONDS).join();
+            }
+        });
+        assertEquals(first.piecesRoot(), second.get(60, TimeUnit.SECONDS).piecesRoot());
+        assertEquals(size, read.get());
     }
 
     @Test
@@ -66,7 +132,7 @@ class FileHasherTest {
             var failure = assertThrows(
                     IOException.class,
                     () -> new FileHasher(BlockHasher.plain())
-                            .hashTogether(channel, file, Pieces.of(9 * PIECE), PIECE, 2));
+                            .hashTogether(source(channel, file), Pieces.of(9 * PIECE), PIECE, 2, null, _ -> {}));
             assertTrue(failure.getMessage().contains("model.gguf ends at byte "), failure.getMessage());
             assertEquals(1, failure.getMessage().lines().count());
         }
