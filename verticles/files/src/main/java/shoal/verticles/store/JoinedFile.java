@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.LongConsumer;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
@@ -20,14 +21,12 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.metainfo.Pieces;
 
 /**
  * The parts of a split set, read as the single GGUF file that joining them would give. Only the header is held in
  * memory, and the file is never written. All methods block, and are thread-safe.
  */
 public final class JoinedFile {
-    private static final int BUFFER_BYTES = 64 * Pieces.BLOCK_SIZE;
 
     private final ShardStore store;
     private final List<Hash256> parts;
@@ -61,6 +60,10 @@ public final class JoinedFile {
 
     /** Hashes the file, unless the store has the hashes from an earlier start. */
     public Metainfo metainfo(String name) throws IOException {
+        return metainfo(name, FileHasher.Progress.NONE);
+    }
+
+    public Metainfo metainfo(String name, FileHasher.Progress progress) throws IOException {
         var key = new ByteWriter().putHash(Hash256.sha256(layout.header()));
         parts.forEach(key::putHash);
         Path note = Files.createDirectories(store.root().resolve("joined"))
@@ -68,23 +71,20 @@ public final class JoinedFile {
         try {
             return Metainfo.parse(Files.readAllBytes(note)).named(name);
         } catch (NoSuchFileException | MalformedException missingOrTorn) {
-            Metainfo hashed = Metainfo.of(name, hash());
+            Metainfo hashed =
+                    Metainfo.of(name, hash(note.toString(), done -> progress.hashed(name, done, layout.size())));
             Files.write(note, hashed.toTorrent());
             return hashed;
         }
     }
 
-    private MerkleTree.Result hash() throws IOException {
-        var tree = new MerkleTree(Pieces.of(layout.size()));
-        ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
-        for (long at = 0; at < layout.size(); at += BUFFER_BYTES) {
-            read(at, BUFFER_BYTES, buffer.clear());
-            tree.add(buffer.flip(), store.hasher());
-        }
+    private MerkleTree.Result hash(String subject, LongConsumer progress) throws IOException {
+        MerkleTree.Result tree = store.fileHasher()
+                .hash(subject, layout.size(), (offset, target) -> read(offset, target.remaining(), target), progress);
         for (Hash256 part : parts) {
             store.requireUnchanged(part);
         }
-        return tree.finish();
+        return tree;
     }
 
     /** Appends size bytes from the offset to the target, or fewer at the end of the file. */

@@ -96,7 +96,8 @@ public final class ShardStore implements AutoCloseable {
         Files.createDirectories(directory.resolve("known"));
         StoreLock lock = StoreLock.take(directory, directory + " is in use");
         try {
-            var store = new ShardStore(directory, shards.toRealPath(), new FileHasher(hasher), lock);
+            var store = new ShardStore(
+                    directory, shards.toRealPath(), new FileHasher(hasher, directory.resolve("hashing")), lock);
             store.notes.open();
             store.recover();
             return store;
@@ -268,7 +269,11 @@ public final class ShardStore implements AutoCloseable {
      * @throws IOException if the file is unreadable, empty, a truncated model, or changes meanwhile
      */
     public StoredFile adopt(Path file) throws IOException {
-        return adopt(FileWriter.directoryOf(file), file.toAbsolutePath());
+        return adopt(file, FileHasher.Progress.NONE);
+    }
+
+    public StoredFile adopt(Path file, FileHasher.Progress progress) throws IOException {
+        return adopt(FileWriter.directoryOf(file), file.toAbsolutePath(), progress);
     }
 
     /**
@@ -276,6 +281,10 @@ public final class ShardStore implements AutoCloseable {
      * one of them is deleted.
      */
     public StoredFile adopt(Path directory, Path file) throws IOException {
+        return adopt(directory, file, FileHasher.Progress.NONE);
+    }
+
+    private StoredFile adopt(Path directory, Path file, FileHasher.Progress progress) throws IOException {
         Path path = directory.toRealPath().resolve(directory.relativize(file));
         Fingerprint before = Fingerprint.of(path);
         synchronized (this) {
@@ -308,7 +317,7 @@ public final class ShardStore implements AutoCloseable {
                         entry.metainfo.plain().named(String.valueOf(path.getFileName())), path, before, false);
             }
         }
-        return registerWhole(hasher.hash(path, before), path, before, true);
+        return registerWhole(hasher.hash(path, before, progress), path, before, true);
     }
 
     /**
@@ -351,6 +360,10 @@ public final class ShardStore implements AutoCloseable {
      */
     Metainfo hash(Path path, Fingerprint before) throws IOException {
         return hasher.hash(path, before);
+    }
+
+    FileHasher fileHasher() {
+        return hasher;
     }
 
     /**

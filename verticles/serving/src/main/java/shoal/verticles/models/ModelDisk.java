@@ -34,6 +34,7 @@ import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
 import shoal.verticles.hub.OwnDownloads;
 import shoal.verticles.membership.ModelBook;
+import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.JoinedFile;
 import shoal.verticles.store.ShardStore;
@@ -120,6 +121,10 @@ final class ModelDisk {
 
     /** Serves a file or a set where it lies, as {@code file}. */
     Frame.FileEntry serve(String name, String file, List<Path> parts) throws IOException {
+        return serve(name, file, parts, FileHasher.Progress.NONE);
+    }
+
+    Frame.FileEntry serve(String name, String file, List<Path> parts, FileHasher.Progress progress) throws IOException {
         // Sets are joined only in the folders that the piece server watches.
         List<Path> places = partsOf(
                 parts.size() == 1
@@ -130,7 +135,7 @@ final class ModelDisk {
         for (int part = 0; part < parts.size(); part++) {
             FileLink.make(places.get(part), parts.get(part).toRealPath());
         }
-        return adopt(name, file, places, parts);
+        return adopt(name, file, places, parts, progress);
     }
 
     /** Describes a file that {@code up} has linked; empty until the piece server has hashed it. */
@@ -141,22 +146,29 @@ final class ModelDisk {
                 .map(stored -> stored.metainfo().name())
                 .toList();
         return parts.stream().allMatch(Files::exists) && whole.containsAll(SplitSet.fileNames(file))
-                ? Optional.of(adopt(name, Objects.requireNonNullElse(SplitSet.joinedName(file), file), parts, parts))
+                ? Optional.of(adopt(
+                        name,
+                        Objects.requireNonNullElse(SplitSet.joinedName(file), file),
+                        parts,
+                        parts,
+                        FileHasher.Progress.NONE))
                 : Optional.empty();
     }
 
-    private Frame.FileEntry adopt(String name, String file, List<Path> places, List<Path> parts) throws IOException {
+    private Frame.FileEntry adopt(
+            String name, String file, List<Path> places, List<Path> parts, FileHasher.Progress progress)
+            throws IOException {
         var hashed = new ArrayList<Metainfo>();
         var paths = new ArrayList<String>();
         for (int part = 0; part < parts.size(); part++) {
-            hashed.add(store.adopt(places.get(part)).metainfo());
+            hashed.add(store.adopt(places.get(part), progress).metainfo());
             paths.add(parts.get(part).toRealPath().toString());
         }
         Metainfo whole = parts.size() == 1
                 ? hashed.getFirst()
                 : new JoinedFile(
                                 store, hashed.stream().map(Metainfo::piecesRoot).toList())
-                        .metainfo(file);
+                        .metainfo(file, progress);
         put(new Claim(whole.piecesRoot().toHex(), name, paths));
         if (cache.isOwn(Path.of(paths.getFirst()))) {
             cache.addUser(claimsFile);
