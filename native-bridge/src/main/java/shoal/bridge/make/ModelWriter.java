@@ -91,10 +91,23 @@ public final class ModelWriter {
      * @throws IOException if the disk has too little room, or the thread is interrupted
      */
     public void write(Path out, Source source, int threads, LongConsumer progress) throws IOException {
+        write(NewFile.create(out, sizeBytes()), source, threads, progress);
+    }
+
+    /**
+     * As {@link #write}, but what is written stays in {@code partial} until the file is whole, and is not computed again.
+     *
+     * @param partial beside {@code out}. Only calls for the same bytes may have written it, and only one at a time
+     */
+    public void resume(Path out, Path partial, Source source, int threads, LongConsumer progress) throws IOException {
+        write(NewFile.resume(out, sizeBytes(), partial), source, threads, progress);
+    }
+
+    private void write(NewFile file, Source source, int threads, LongConsumer progress) throws IOException {
         // Two chunks for each thread keep the threads busy while this one writes.
         var idle =
                 new ArrayDeque<>(Stream.generate(Chunk::new).limit(2L * threads).toList());
-        try (NewFile file = NewFile.create(out, sizeBytes());
+        try (file;
                 ExecutorService pool = Executors.newFixedThreadPool(threads)) {
             file.write(ByteBuffer.wrap(layout.header()));
             for (TensorInfo tensor : tensors()) {
@@ -107,6 +120,10 @@ public final class ModelWriter {
                 }
                 var running = new ArrayDeque<Future<Chunk>>();
                 long next = 0;
+                while (next < tensor.elementCount()
+                        && file.skip(tensor.type().sizeBytes(Math.min(CHUNK_VALUES, tensor.elementCount() - next)))) {
+                    next += CHUNK_VALUES;
+                }
                 while (next < tensor.elementCount() || !running.isEmpty()) {
                     for (; next < tensor.elementCount() && !idle.isEmpty(); next += CHUNK_VALUES) {
                         Chunk chunk = idle.remove();

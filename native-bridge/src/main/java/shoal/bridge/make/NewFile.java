@@ -20,21 +20,59 @@ import shoal.bridge.model.ModelFile;
  * that systems keep it in {@linkplain LargePages large pages}.
  */
 final class NewFile implements AutoCloseable {
+    /** A restart loses one such part of a file at most. */
+    private static final int STRIDES = 64;
+
     private final Path target;
     private final Path temporary;
     private final FileChannel channel;
     private final ByteBuffer step = ByteBuffer.allocateDirect(LargePages.BYTES);
+    /** So many bytes are forced to disk at a time, if a later process may take the file up; else 0. */
+    private final long strideBytes;
+    /** What an earlier process has left. */
+    private final long keptBytes;
+
     private long written;
     private boolean finished;
 
-    private NewFile(Path target, Path temporary, FileChannel channel) {
+    private NewFile(Path target, Path temporary, FileChannel channel, long strideBytes, long keptBytes) {
         this.target = target;
         this.temporary = temporary;
         this.channel = channel;
+        this.strideBytes = strideBytes;
+        this.keptBytes = keptBytes;
+    }
+
+    /**
+     * Goes on with what an earlier call for the same bytes has left in {@code partial}, and leaves that there unless it is finished. The
+     * caller keeps other writers away.
+     */
+    static NewFile resume(Path target, long size, Path partial) throws IOException {
+        long stride = Math.ceilDiv(size, (long) STRIDES * LargePages.BYTES) * LargePages.BYTES;
+        long length = partial.toFile().length();
+        requireRoom(target, size - length);
+        // A byte behind a stride proves that the stride was forced. Later bytes may be lost to a power cut, whatever
+        // the length says.
+        long kept = length > size ? 0 : Math.max(0, length - 1) / stride * stride;
+        FileChannel channel = FileChannel.open(partial, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        channel.truncate(kept == 0 ? 0 : kept + 1).position(kept);
+        return new NewFile(target, partial, channel, stride, kept);
     }
 
     /** @throws IOException in one line if the folder is missing, or its disk has not size bytes free */
     static NewFile create(Path target, long size) throws IOException {
+        Path temporary = requireRoom(target, size)
+                .resolve("." + target.getFileName() + "."
+                        + ProcessHandle.current().pid() + ".tmp");
+        temporary.toFile().deleteOnExit(); // An interrupted program never calls close.
+        FileChannel channel = FileChannel.open(
+                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
+        tryLock(channel);
+        return new NewFile(target, temporary, channel, 0, 0);
+    }
+
+    /** Returns the target's folder. */
+    private static Path requireRoom(Path target, long size) throws IOException {
         Path folder = target.toAbsolutePath().getParent();
         Path name = target.getFileName();
         if (folder == null || name == null || Files.isDirectory(target)) {
@@ -57,13 +95,7 @@ final class NewFile implements AutoCloseable {
                     free,
                     folder));
         }
-        Path temporary =
-                folder.resolve("." + name + "." + ProcessHandle.current().pid() + ".tmp");
-        temporary.toFile().deleteOnExit(); // An interrupted program never calls close.
-        FileChannel channel = FileChannel.open(
-                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
-        tryLock(channel);
-        return new NewFile(target, temporary, channel);
+        return folder;
     }
 
     /**
@@ -102,7 +134,17 @@ final class NewFile implements AutoCloseable {
         return written + step.position();
     }
 
+    /** Moves on by so many bytes, if an earlier process has left all of them. */
+    boolean skip(long count) {
+        boolean isKept = position() + count <= keptBytes;
+        written += isKept ? count : 0;
+        return isKept;
+    }
+
     void write(ByteBuffer bytes) throws IOException {
+        int kept = Math.clamp(keptBytes - position(), 0, bytes.remaining());
+        bytes.position(bytes.position() + kept);
+        written += kept;
         while (bytes.hasRemaining()) {
             int size = Math.min(bytes.remaining(), step.remaining());
             step.put(step.position(), bytes, bytes.position(), size).position(step.position() + size);
@@ -120,6 +162,9 @@ final class NewFile implements AutoCloseable {
                 written += channel.write(step);
             }
             step.clear();
+            if (strideBytes > 0 && written % strideBytes == 0) {
+                channel.force(true);
+            }
         } catch (IOException failure) {
             throw new IOException(
                     target + " could not be written: " + failure.getMessage()
@@ -146,7 +191,7 @@ final class NewFile implements AutoCloseable {
     @Override
     public void close() throws IOException {
         channel.close();
-        if (!finished) {
+        if (!finished && strideBytes == 0) {
             Files.deleteIfExists(temporary);
         }
     }
