@@ -207,6 +207,8 @@ class HouseTest {
                 "verticles.web");
         may("verticles.swarm", "verticles.models");
         may("verticles.swarm", "verticles.coordinator.nodes", "verticles.coordinator.placement");
+        may("verticles.models", "verticles.power");
+        may("verticles.hub", "verticles.identity");
         may("codec.audit", "codec.base", "codec.member", "codec.wire");
         may("verticles.proof", "verticles.config", "codec.audit", "codec.base", "codec.wire");
         may("verticles.audit", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.text");
