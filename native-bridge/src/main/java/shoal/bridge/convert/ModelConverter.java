@@ -128,6 +128,18 @@ public final class ModelConverter {
     /** Writes the bytes that a version wrote, so that a damaged file of it can be restored. */
     public static void convert(Path folder, Path out, @Nullable FileType type, int version, Progress progress)
             throws IOException {
+        convert(folder, out, null, type, version, progress);
+    }
+
+    /** As {@link #convert}, but it goes on with what an earlier call has left, as {@link ModelWriter#resume} does. */
+    public static void resume(Path folder, Path out, Path partial, @Nullable FileType type, Progress progress)
+            throws IOException {
+        convert(folder, out, partial, type, VERSION, progress);
+    }
+
+    private static void convert(
+            Path folder, Path out, @Nullable Path partial, @Nullable FileType type, int version, Progress progress)
+            throws IOException {
         if (version < FIRST_VERSION || version > VERSION) {
             throw new MalformedException("version " + version + " of the converter is unknown here. Update Shoal.");
         }
@@ -148,8 +160,12 @@ public final class ModelConverter {
             CheckpointTensors tensors = checkpoint.tensors(stored);
             ModelWriter writer = writer(files, checkpoint, tensors, type, version);
             long total = writer.sizeBytes();
-            writer.write(
-                    out, tensors, Runtime.getRuntime().availableProcessors(), done -> progress.update(done, total));
+            int threads = Runtime.getRuntime().availableProcessors();
+            if (partial == null) {
+                writer.write(out, tensors, threads, done -> progress.update(done, total));
+            } else {
+                writer.resume(out, partial, tensors, threads, done -> progress.update(done, total));
+            }
         }
     }
 

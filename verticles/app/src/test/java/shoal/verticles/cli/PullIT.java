@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.BufferedReader;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
 import shoal.codec.gguf.Gguf;
@@ -192,10 +194,12 @@ final class PullIT {
             exchange.getResponseBody().write(model, 2 << 20, model.length - (2 << 20));
             return true;
         };
+        Path locks = fakeSleepLocks();
         var desk = start("desk", "up", "--private");
         var laptop = start("laptop", "join", code(desk));
 
         beginPull(desk).close();
+        await(() -> !OS.LINUX.isCurrentOs() || Files.exists(locks));
         try (BufferedReader second = beginPull(laptop)) {
             flow.release();
             assertEquals("{\"status\":\"success\"}", second.lines().toList().getLast());
@@ -221,7 +225,11 @@ final class PullIT {
 
         beginPull(desk).close();
         desk.kill();
+        LocalHub.Fault sound = hub.fault;
+        hub.fault = exchange -> LocalHub.status(exchange, 502, "X", "");
         start("desk", "up");
+        await(() -> row(laptop, NAME).path("reason").asString("").startsWith("waiting for the network"));
+        hub.fault = sound;
         await(() -> row(laptop, NAME).path("state").asString("").equals("ready"));
         assertTrue(hub.downloads().stream().anyMatch(each -> each.range().equals("bytes=" + (2 << 20) + "-")));
     }
@@ -372,6 +380,17 @@ final class PullIT {
         String report = ClientPrograms.run(
                 directory, ClientPrograms.SOURCES, variables, List.of("python3", "test_managing.py"));
         assertTrue(report.contains("\nOK"), report);
+    }
+
+    /** Returns the file that appears when a machine has asked to stay awake. Like a service's, its request to block sleep is refused. */
+    private Path fakeSleepLocks() throws IOException {
+        Path tools = Files.createDirectories(directory.resolve("tools"));
+        Path script = Files.writeString(
+                tools.resolve("systemd-inhibit"),
+                "#!/bin/sh\n[ \"$1\" = --what=idle ] && touch \"$0.held\" && exec cat\n");
+        assertTrue(script.toFile().setExecutable(true));
+        program.environment("PATH", tools + File.pathSeparator + System.getenv("PATH"));
+        return tools.resolve("systemd-inhibit.held");
     }
 
     /** The bundled model in two parts, as the hub has all large ones. */

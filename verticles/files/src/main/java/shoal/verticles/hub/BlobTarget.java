@@ -83,6 +83,11 @@ final class BlobTarget implements ResumableDownload.Target {
         }
     }
 
+    @Override
+    public void hashing(long done, long size) {
+        listener.hashing(file.path(), done, size);
+    }
+
     /** The hash of what arrived. It can be asked once, after the download. */
     String hash() {
         return HexFormat.of().formatHex(Objects.requireNonNull(digest).digest());

@@ -85,6 +85,11 @@ final class Conversions {
         return Objects.requireNonNull(file.getParent());
     }
 
+    /** The folder's key fixes its bytes, so any process may go on with it. */
+    private static Path partialOf(Path file) {
+        return file.resolveSibling("." + file.getFileName() + ".part");
+    }
+
     private static String kind(@Nullable FileType type) {
         return type == null ? ORIGINAL : type.name();
     }
@@ -95,18 +100,15 @@ final class Conversions {
         String kind = kind(type);
         Path directory = directoryOf(file);
         Path home = directoryOf(directory);
-        folder.fetchCheckpoint(type, directory);
+        folder.fetchCheckpoint(type, directory, partialOf(file).toFile().length());
         CacheLock.holding(
                 home.resolve(kind + ".lock"),
                 () -> listener.note("waiting for another process that converts " + source.label()),
                 () -> {
                     if (!Files.isRegularFile(file)) {
-                        // This removes what a killed conversion has left, and conversions of files that have changed
-                        // since.
-                        deleteFolders(
-                                home,
-                                source.isMutable() ? kind + "-*" : String.valueOf(directory.getFileName()),
-                                directoryOf(first));
+                        if (source.isMutable()) { // The others are conversions of files that have changed since.
+                            deleteFolders(home, kind + "-*", List.of(directory, directoryOf(first)));
+                        }
                         Files.createDirectories(directory);
                         convert(folder, type, file);
                     }
@@ -151,10 +153,13 @@ final class Conversions {
     private void convert(SourceFolder folder, @Nullable FileType type, Path file) throws IOException {
         String name = String.valueOf(file.getFileName());
         listener.note("converting " + folder.source().label() + " to GGUF" + (type == null ? "" : " in " + type));
+        Path partial = partialOf(file);
+        listener.writes(partial);
         try {
-            ModelConverter.convert(
-                    folder.location(), file, type, (done, total) -> listener.progress(name, done, total));
+            ModelConverter.resume(
+                    folder.location(), file, partial, type, (done, total) -> listener.converting(name, done, total));
         } catch (MalformedException refusal) {
+            Files.deleteIfExists(partial);
             throw folder.labelled(refusal);
         }
     }
@@ -177,10 +182,10 @@ final class Conversions {
         return Hash256.sha256(text.getBytes(StandardCharsets.UTF_8)).toHex().substring(0, 16);
     }
 
-    private static void deleteFolders(Path parent, String glob, Path spared) throws IOException {
+    private static void deleteFolders(Path parent, String glob, List<Path> spared) throws IOException {
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(parent, glob)) {
             for (Path folder : folders) {
-                if (folder.equals(spared)) {
+                if (spared.contains(folder)) {
                     continue;
                 }
                 try (Stream<Path> all = Files.walk(folder)) {

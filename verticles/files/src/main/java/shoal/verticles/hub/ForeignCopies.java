@@ -1,11 +1,10 @@
 package shoal.verticles.hub;
 
 import java.io.IOException;
-import java.io.OutputStream;
+import java.io.InputStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.util.Comparator;
 import java.util.HexFormat;
@@ -21,6 +20,8 @@ import shoal.verticles.config.ProfileException;
  * link there leads to.
  */
 record ForeignCopies(HubSettings settings, ResolveListener listener) {
+    private static final int BUFFER_BYTES = 1 << 20;
+
     /** The first of these files, if other programs have all of them; else null. */
     @Nullable Path find(List<HubFile> parts) throws IOException {
         List<Path> candidates = settings.libraries().files();
@@ -88,8 +89,14 @@ record ForeignCopies(HubSettings settings, ResolveListener listener) {
         if (hash.length() != wanted.sha256().length()) {
             listener.note("checking whether " + file + " is " + wanted.path());
             MessageDigest digest = wanted.newDigest();
-            try (var sink = new DigestOutputStream(OutputStream.nullOutputStream(), digest)) {
-                Files.copy(file, sink);
+            try (InputStream in = Files.newInputStream(file)) {
+                var buffer = new byte[BUFFER_BYTES];
+                long done = 0;
+                for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+                    digest.update(buffer, 0, count);
+                    done += count;
+                    listener.hashing(GgufChoice.fileName(wanted.path()), done, wanted.size());
+                }
             }
             hash = HexFormat.of().formatHex(digest.digest());
             Files.writeString(note, hash);

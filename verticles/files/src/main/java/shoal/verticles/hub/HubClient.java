@@ -6,6 +6,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +41,7 @@ final class HubClient {
     private final ResolveListener listener;
     private final Retries.Sleeper sleeper;
     private final WebClient web;
+    private final Map<URI, RemoteFile> remotes = new HashMap<>();
 
     private record Page(JsonNode json, @Nullable URI next) {}
 
@@ -113,7 +115,7 @@ final class HubClient {
         var target = new BlobTarget(file, partial, listener);
         try {
             new ResumableDownload(web, source, settings.downloadTimeout(), 0, target)
-                    .run(new Retries(ResumableDownload.ATTEMPTS, sleeper, listener::note));
+                    .run(new Retries(ResumableDownload.ATTEMPTS, sleeper, listener));
         } catch (IOException failure) {
             throw explain(failure, file.path());
         }
@@ -133,8 +135,8 @@ final class HubClient {
 
     /** Fills {@code partial} with what an earlier version has. {@link #download} must follow, and reports what fails there too. */
     void reuse(Path earlier, String commit, HubFile file, Path partial) {
-        var update =
-                new TensorUpdate(new RemoteFile(web, source(commit, file)), settings.downloadTimeout(), file, listener);
+        var update = new TensorUpdate(remote(commit, file), settings.downloadTimeout(), file, listener);
+        // It does not wait for the network, since the download that follows does.
         var retries = new Retries(LIST_ATTEMPTS, sleeper, listener::note);
         try {
             while (true) {
@@ -155,19 +157,19 @@ final class HubClient {
     /** Bytes near a file's start. No hash vouches for them. */
     byte[] read(String commit, HubFile file, long first, int count) throws IOException {
         try {
-            return new RemoteFile(web, source(commit, file))
-                    .read(
-                            first,
-                            count,
-                            settings.downloadTimeout(),
-                            new Retries(LIST_ATTEMPTS, sleeper, listener::note));
+            return remote(commit, file)
+                    .read(first, count, settings.downloadTimeout(), new Retries(LIST_ATTEMPTS, sleeper, listener));
         } catch (IOException failure) {
             throw explain(failure, file.path());
         }
     }
 
     void repair(String commit, HubFile file, FileRepair repair) throws IOException {
-        repair.from(new RemoteFile(web, source(commit, file)), settings.downloadTimeout());
+        repair.from(remote(commit, file), settings.downloadTimeout());
+    }
+
+    private RemoteFile remote(String commit, HubFile file) {
+        return remotes.computeIfAbsent(source(commit, file), source -> new RemoteFile(web, source));
     }
 
     private URI source(String commit, HubFile file) {
@@ -175,7 +177,7 @@ final class HubClient {
     }
 
     private Page page(URI source) throws IOException {
-        var retries = new Retries(LIST_ATTEMPTS, sleeper, listener::note);
+        var retries = new Retries(LIST_ATTEMPTS, sleeper, listener);
         try {
             while (true) {
                 try (WebResponse response = web.get(source, Map.of(), settings.listTimeout())) {

@@ -132,7 +132,7 @@ public final class ModelResolver {
             folder.tellOfAdapter(listener);
             var checkpoint = new Checkpoint(folder.location(), type == null ? tagged : type);
             if (source instanceof HubSnapshot) {
-                folder.fetchCheckpoint(checkpoint.type, output);
+                folder.fetchCheckpoint(checkpoint.type, output, 0);
             }
             return checkpoint;
         });

@@ -4,20 +4,34 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
 import shoal.codec.base.WebAddress;
 import shoal.codec.gguf.CopyRange;
 import shoal.codec.gguf.FileLayout;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.models.ModelFiles;
+import shoal.verticles.web.PermanentFailureException;
+import shoal.verticles.web.Retries;
 
 /** A GGUF file on the hub, or a split set as the file that joining it would give, read without being stored. All methods block. */
 public final class RemoteModel implements AutoCloseable {
     private final List<RemotePart> parts = new ArrayList<>();
     private final FileLayout layout;
 
-    /** @throws IOException also for a file that is not on this user's hub, since another member may have named it */
+    /** For a job that does not wait for the network. */
     public RemoteModel(Map<String, String> environment, List<ModelFiles.Origin> origins) throws IOException {
+        this(environment, origins, ResolveListener.SILENT, Thread::sleep);
+    }
+
+    /** @throws IOException also for a file that is not on this user's hub, since another member may have named it */
+    public RemoteModel(
+            Map<String, String> environment,
+            List<ModelFiles.Origin> origins,
+            Retries.Listener listener,
+            Retries.Sleeper sleeper)
+            throws IOException {
         var settings = new HubSettings(environment);
         if (settings.offlineVariable() instanceof String variable) {
             throw new IOException(variable + " forbids downloads. Start the machine without it.");
@@ -28,9 +42,9 @@ public final class RemoteModel implements AutoCloseable {
                 throw new IOException(WebAddress.shown(origin.address())
                         + " is not on this machine's hub. Give all members the same HF_ENDPOINT.");
             }
-            parts.add(new RemotePart(settings, origin));
+            parts.add(new RemotePart(settings, origin, listener, sleeper));
             if (origins.size() > 1) {
-                try (var part = new RemotePart(settings, origin)) {
+                try (var part = new RemotePart(settings, origin, listener, sleeper)) {
                     headers.add(ModelPreview.readHeader(
                             WebAddress.shown(origin.address()), origin.size(), (first, count) -> {
                                 var bytes = new byte[count];
@@ -55,6 +69,21 @@ public final class RemoteModel implements AutoCloseable {
         parts.forEach(RemotePart::beginHashing);
     }
 
+    /** From now on, reads skip what lies between them. */
+    public void endHashing() {
+        parts.forEach(RemotePart::endHashing);
+    }
+
+    /** How far the hashing has got, for {@link #resumeHashing} in another process. */
+    public void saveHashing(ByteWriter out) {
+        parts.forEach(part -> part.saveHashing(out));
+    }
+
+    /** Takes the place of {@link #beginHashing}. The next read must follow the last one before the state was saved. */
+    public void resumeHashing(ByteCursor in) {
+        parts.forEach(part -> part.resumeHashing(in));
+    }
+
     /** It is fastest from front to back. */
     public byte[] read(long offset, int size) throws IOException {
         var bytes = new byte[size];
@@ -74,6 +103,7 @@ public final class RemoteModel implements AutoCloseable {
         return bytes;
     }
 
+    /** @throws PermanentFailureException if a hash differs */
     public void requireListedHashes() throws IOException {
         for (RemotePart part : parts) {
             part.requireListedHash();

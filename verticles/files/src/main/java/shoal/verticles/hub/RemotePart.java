@@ -1,15 +1,15 @@
 package shoal.verticles.hub;
 
 import java.io.IOException;
-import java.security.MessageDigest;
 import java.time.Duration;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Hash256;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
 import shoal.codec.base.WebAddress;
 import shoal.codec.models.ModelFiles;
+import shoal.verticles.identity.ResumableSha256;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.RemoteFile;
 import shoal.verticles.web.ResumableDownload;
@@ -29,19 +29,38 @@ final class RemotePart implements AutoCloseable {
     private final RemoteFile remote;
     private final Duration timeout;
 
-    private @Nullable MessageDigest digest;
+    private final Retries.Listener listener;
+    private final Retries.Sleeper sleeper;
+    private @Nullable ResumableSha256 digest;
     private @Nullable WebResponse response;
     private long position;
     private long end;
 
-    RemotePart(HubSettings settings, ModelFiles.Origin origin) throws IOException {
+    RemotePart(HubSettings settings, ModelFiles.Origin origin, Retries.Listener listener, Retries.Sleeper sleeper)
+            throws IOException {
+        this.listener = listener;
+        this.sleeper = sleeper;
         this.origin = origin;
         remote = new RemoteFile(settings.newClient(), origin.address());
         timeout = settings.downloadTimeout();
     }
 
     void beginHashing() {
-        digest = Hash256.sha256Digest();
+        digest = new ResumableSha256(new byte[0]);
+    }
+
+    void endHashing() {
+        digest = null;
+    }
+
+    void saveHashing(ByteWriter out) {
+        out.putLong(position).putSizedBytes(Objects.requireNonNull(digest).state());
+    }
+
+    void resumeHashing(ByteCursor in) {
+        close();
+        position = in.readLong("position");
+        digest = new ResumableSha256(in.readSizedBytes("hash state", in.remaining()));
     }
 
     void read(long offset, byte[] target, int at, int count) throws IOException {
@@ -63,7 +82,7 @@ final class RemotePart implements AutoCloseable {
     }
 
     private int readSome(byte[] target, int at, int most) throws IOException {
-        var retries = new Retries(ResumableDownload.ATTEMPTS, Thread::sleep, _ -> {});
+        var retries = new Retries(ResumableDownload.ATTEMPTS, sleeper, listener);
         while (true) {
             try {
                 int count = open().body().read(target, at, (int) Math.min(most, end - position));
@@ -105,9 +124,9 @@ final class RemotePart implements AutoCloseable {
 
     void requireListedHash() throws IOException {
         seek(origin.size());
-        String found = HexFormat.of().formatHex(Objects.requireNonNull(digest).digest());
+        String found = Objects.requireNonNull(digest).toHex();
         if (!found.equals(origin.sha256())) {
-            throw new IOException(WebAddress.shown(origin.address()) + " arrived with the hash " + found
+            throw new PermanentFailureException(WebAddress.shown(origin.address()) + " arrived with the hash " + found
                     + ", but the hub lists " + origin.sha256() + ". Use another mirror (HF_ENDPOINT) or revision.");
         }
     }

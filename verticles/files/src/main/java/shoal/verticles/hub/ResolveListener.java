@@ -2,9 +2,10 @@ package shoal.verticles.hub;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import shoal.verticles.web.Retries;
 
 /** Hears of downloads and conversions. A model that is ready on disk causes no call. */
-public interface ResolveListener {
+public interface ResolveListener extends Retries.Listener {
     ResolveListener SILENT = new ResolveListener() {
         @Override
         public void note(String line) {}
@@ -13,12 +14,19 @@ public interface ResolveListener {
         public void progress(String file, long done, long total) {}
     };
 
-    /** One line about what starts now, or what is waited for. */
-    void note(String line);
-
     /** Bytes of one file. It may be called from any thread. */
     void progress(String file, long done, long total);
 
-    /** A download begins to write, or has written, this file of the cache. */
+    /** As {@link #progress}, of a file that is read for its hash. */
+    default void hashing(String file, long done, long total) {
+        progress("hashing " + file, done, total);
+    }
+
+    /** As {@link #progress}, of the file that a conversion writes. */
+    default void converting(String file, long done, long total) {
+        progress(file, done, total);
+    }
+
+    /** A download or a conversion begins to write, or has written, this file of the cache. */
     default void writes(Path file) throws IOException {}
 }

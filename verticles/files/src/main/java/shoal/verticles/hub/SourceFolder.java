@@ -78,14 +78,15 @@ record SourceFolder(ModelSource source, String prefix) {
      * refused before its weights travel.
      *
      * @param output the folder that the converted file will be written to
+     * @param begunBytes how much of that file is there already
      */
-    void fetchCheckpoint(@Nullable FileType type, Path output) throws IOException {
+    void fetchCheckpoint(@Nullable FileType type, Path output, long begunBytes) throws IOException {
         List<String> weights = weightFiles();
         long bytes = 0;
         for (String name : weights) {
             bytes += source.size(prefix + name);
         }
-        fetch(weights, new DiskSpace().add(output, ModelConverter.estimateBytes(bytes, type)));
+        fetch(weights, new DiskSpace().add(output, ModelConverter.estimateBytes(bytes, type) - begunBytes));
     }
 
     /** Downloads the small files, which name the safetensors that are needed. */

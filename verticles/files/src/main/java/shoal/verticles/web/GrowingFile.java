@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 
 /**
  * A file that one thread appends to while a second hashes it and a third flushes it to disk. So the connection waits for neither,
@@ -20,12 +23,14 @@ import java.util.function.Consumer;
 final class GrowingFile implements AutoCloseable {
     private static final int HASH_BYTES = 1 << 20;
     private static final long FLUSH_BYTES = 32L << 20;
+    private static final long TELL_MILLIS = 500;
 
     private final Path path;
     private final FileChannel channel;
     private final List<FutureTask<Boolean>> followers = new ArrayList<>();
     private long size = -1;
     private long length;
+    private volatile long hashed;
     private boolean closed;
 
     private interface Step {
@@ -56,6 +61,7 @@ final class GrowingFile implements AutoCloseable {
                 }
             }
             hasher.accept(buffer.flip());
+            hashed = to;
         });
         follow("download-flush", FLUSH_BYTES, (_, _) -> channel.force(false));
     }
@@ -108,17 +114,28 @@ final class GrowingFile implements AutoCloseable {
         }
     }
 
-    /** Waits until the whole file is hashed and on disk. */
-    void finish() throws IOException {
+    /** Waits until the whole file is hashed and on disk. @param progress gets the hashed bytes, if there is a wait to speak of */
+    void finish(LongConsumer progress) throws IOException {
         try {
             for (FutureTask<Boolean> follower : followers) {
-                follower.get();
+                while (!endsSoon(follower)) {
+                    progress.accept(hashed);
+                }
             }
         } catch (ExecutionException failure) {
             throw diskFailure(Objects.requireNonNull(failure.getCause()));
         } catch (InterruptedException interrupted) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted");
+        }
+    }
+
+    private static boolean endsSoon(FutureTask<Boolean> follower) throws ExecutionException, InterruptedException {
+        try {
+            follower.get(TELL_MILLIS, TimeUnit.MILLISECONDS);
+            return true;
+        } catch (TimeoutException running) {
+            return false;
         }
     }
 

@@ -18,7 +18,7 @@ import shoal.codec.base.WebAddress;
 
 /** Downloads one file in one stream, has it hashed meanwhile, and resumes by range requests (RFC 9110, section 14). */
 public final class ResumableDownload {
-    /** The most consecutive attempts that may bring no new byte. */
+    /** The most consecutive attempts that may bring no new byte, unless the job waits for the network. */
     public static final int ATTEMPTS = 6;
 
     private static final int BUFFER_BYTES = 1 << 18;
@@ -81,6 +81,9 @@ public final class ResumableDownload {
 
         /** @param size -1 while it is unknown */
         void progress(long done, long size) throws IOException;
+
+        /** The file is whole, and its hash has got this far. That takes long only after much was kept of an earlier run. */
+        default void hashing(long done, long size) {}
     }
 
     /** @param bytesPerSecond at most; 0 for no limit */
@@ -100,8 +103,10 @@ public final class ResumableDownload {
      */
     public long run(Retries retries) throws IOException {
         long furthest = 0;
+        int wasted = 0;
         try {
             while (true) {
+                long before = received;
                 try {
                     if (attempt()) {
                         return received;
@@ -109,7 +114,10 @@ public final class ResumableDownload {
                 } catch (IOException failure) {
                     if (file != null && file.length() > furthest) {
                         furthest = file.length();
+                        wasted = 0;
                         retries.reset();
+                    } else if (received > before && ++wasted >= ATTEMPTS) {
+                        throw failure; // The network is there, and brings the same bytes again and again.
                     }
                     retries.awaitNext(failure);
                 }
@@ -160,7 +168,7 @@ public final class ResumableDownload {
                 }
                 return false;
             }
-            into.finish();
+            into.finish(hashed -> target.hashing(hashed, into.size()));
             return true;
         } catch (HttpStatusException failure) {
             if (failure.status() == 400 && !boundsRanges) {

@@ -29,6 +29,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.web.ResumableDownload;
 
 class ModelResolverTest {
     private static final String NAME = "hf.co/" + LocalHub.REPOSITORY;
@@ -41,6 +42,7 @@ class ModelResolverTest {
     private final List<String> notes = new CopyOnWriteArrayList<>();
     private final List<Duration> pauses = new CopyOnWriteArrayList<>();
     private final SplittableRandom random = new SplittableRandom(7);
+    private Duration patience = Duration.ZERO;
 
     @BeforeEach
     void pointAtTheLocalHub() {
@@ -202,6 +204,38 @@ class ModelResolverTest {
                         .filter(request -> request.path().contains("/resolve/"))
                         .count(),
                 "the signed target is used again");
+    }
+
+    @Test
+    void anHourWithoutNetworkCostsThatHourAndNoByte() throws IOException {
+        byte[] bytes = publish("m.gguf", 1000);
+        patience = Duration.ofHours(2);
+        hub.fault = exchange -> hub.downloads().size() == 1 && pauses.isEmpty()
+                ? LocalHub.beginning(exchange, bytes, 400)
+                : !pauses.isEmpty() && waited().toHours() < 1 && LocalHub.status(exchange, 502, "X", "");
+        assertArrayEquals(bytes, Files.readAllBytes(resolve(NAME)));
+        assertEquals("bytes=400-", hub.downloads().getLast().range());
+        assertTrue(waited().toSeconds() <= 3610, waited()::toString);
+        assertEquals("waiting for the network: the server answers 502", notes.getLast());
+    }
+
+    @Test
+    void patienceEndsAndExcusesNeitherAWrongNameNorAServerThatNeverGetsFurther() {
+        byte[] bytes = publish("m.gguf", 1000);
+        patience = Duration.ofMinutes(5);
+        assertRefused("hf.co/owner/misspelt", "no repository");
+        assertEquals(List.of(), pauses);
+        hub.fault = exchange -> LocalHub.isDownload(exchange) && LocalHub.beginning(exchange, bytes, 400);
+        assertRefused(NAME, "the download will resume");
+        assertEquals(1 + ResumableDownload.ATTEMPTS, hub.downloads().size());
+        pauses.clear();
+        hub.close();
+        assertRefused(NAME, "nothing answers there");
+        assertEquals(5, waited().plusSeconds(1).toMinutes());
+    }
+
+    private Duration waited() {
+        return pauses.stream().reduce(Duration.ZERO, Duration::plus);
     }
 
     @Test
@@ -443,6 +477,11 @@ class ModelResolverTest {
             @Override
             public void note(String line) {
                 notes.add(line);
+            }
+
+            @Override
+            public Duration patience() {
+                return patience;
             }
 
             @Override

@@ -120,18 +120,17 @@ final class Acquisition {
 
     private ModelFiles whole(Path path, Frame.@Nullable FileEntry projector, List<ModelFiles.Origin> parts)
             throws IOException {
-        pull.note("hashing its pieces");
         return ModelDisk.whole(
                 path,
-                host.disk().serve(name.shown(), file, ModelDisk.partsOf(path)),
+                host.disk().serve(name.shown(), file, ModelDisk.partsOf(path), pull::hashing),
                 projector,
                 parts,
                 host.book().machine());
     }
 
     private ModelFiles spread(ModelPreview preview, List<ModelFiles.Origin> parts) throws IOException {
-        try (var remote = new RemoteModel(host.environment(), parts)) {
-            var spread = new SpreadPull(host, pull, remote, preview.header());
+        try (var remote = new RemoteModel(host.environment(), parts, pull, Thread::sleep)) {
+            var spread = new SpreadPull(host, pull, remote, parts, preview.header());
             List<ModelFiles.Share> shares = spread.plan(gossip.survey());
             Frame.FileEntry projector = projector(preview.header(), preview.path());
             if (projector != null) {

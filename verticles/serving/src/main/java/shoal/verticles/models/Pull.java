@@ -2,6 +2,7 @@ package shoal.verticles.models;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CancellationException;
@@ -12,6 +13,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.ModelName;
 import shoal.codec.models.DiskReport;
 import shoal.verticles.hub.ResolveListener;
+import shoal.verticles.power.SleepLock;
 
 /** One pull's life and progress. It runs on a thread of its own, and any other may look at it. */
 final class Pull implements ResolveListener {
@@ -19,6 +21,9 @@ final class Pull implements ResolveListener {
     static final String BEGINNING = "pulling manifest";
 
     private static final Logger LOG = LoggerFactory.getLogger(Pull.class);
+
+    /** So long it waits for a network that has gone. Then it fails, so that the machine may sleep, and goes on at the next start. */
+    static final Duration PATIENCE = Duration.ofDays(1);
 
     private final Host host;
     private final Notes<Note> notes;
@@ -28,11 +33,15 @@ final class Pull implements ResolveListener {
     private volatile DiskReport.Pull report;
     private volatile long promisedBytes;
     private volatile boolean stopped;
+    /** Whether its server is known to be the right one. Until then a failure is told at once, since the name may be wrong. */
+    private volatile boolean isUnderWay;
 
     /** @param written the files to delete if it is abandoned */
     record Note(PullName name, long stamp, List<String> written) {}
 
-    Pull(Host host, Notes<Note> notes, Note note) {
+    /** @param isLeftOver whether the last process has left it, so that no client waits for a refusal */
+    Pull(Host host, Notes<Note> notes, Note note, boolean isLeftOver) {
+        isUnderWay = isLeftOver && !note.written.isEmpty();
         this.host = host;
         this.notes = notes;
         this.note = note;
@@ -41,7 +50,7 @@ final class Pull implements ResolveListener {
 
     void run(ModelGossip gossip, Acquisition acquisition) {
         boolean isResumed = ModelDisk.bytes(written()) > 0;
-        try {
+        try (var _ = SleepLock.take()) {
             save();
             if (isFirst(gossip)) {
                 step("looking up " + report.name(), 0, 0);
@@ -92,7 +101,29 @@ final class Pull implements ResolveListener {
 
     @Override
     public void progress(String file, long done, long total) {
+        isUnderWay = true;
         step("pulling " + file, done, total);
+    }
+
+    @Override
+    public void hashing(String file, long done, long total) {
+        step("hashing " + file, done, total);
+    }
+
+    @Override
+    public void converting(String file, long done, long total) {
+        step("converting to " + file, done, total);
+    }
+
+    @Override
+    public Duration patience() {
+        return isUnderWay ? PATIENCE : Duration.ZERO;
+    }
+
+    /** A step with completed bytes and no total is a pause in the step before it. */
+    @Override
+    public void waits(String line) {
+        step(line, report.completed() == report.total() ? 0 : report.completed(), 0);
     }
 
     @Override
@@ -121,6 +152,7 @@ final class Pull implements ResolveListener {
     /** Keeps other pulls from counting on the same room. */
     void promise(long bytes) {
         promisedBytes = bytes;
+        isUnderWay |= bytes > 0;
     }
 
     long promisedBytes() {

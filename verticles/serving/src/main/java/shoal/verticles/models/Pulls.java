@@ -25,7 +25,7 @@ final class Pulls {
 
     /** Goes on with those that the last process left. */
     synchronized void resume(ModelGossip gossip) {
-        notes.all().forEach(note -> run(note, gossip));
+        notes.all().forEach(note -> run(note, true, gossip));
     }
 
     /** Returns the pull of that name that runs already, or else a new one, which takes over what a failed one wrote. */
@@ -39,11 +39,12 @@ final class Pulls {
                         name,
                         host.book().models().stampFor(name.shown()),
                         earlier == null ? List.of() : earlier.note().written()),
+                false,
                 gossip);
     }
 
-    private Pull run(Pull.Note note, ModelGossip gossip) {
-        var pull = new Pull(host, notes, note);
+    private Pull run(Pull.Note note, boolean isLeftOver, ModelGossip gossip) {
+        var pull = new Pull(host, notes, note, isLeftOver);
         Pull earlier = all.put(ModelName.plain(note.name().shown()), pull);
         Host.startThread("pull", () -> {
             if (earlier != null) {

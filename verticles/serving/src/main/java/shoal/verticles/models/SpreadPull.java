@@ -1,10 +1,6 @@
 package shoal.verticles.models;
 
 import java.io.IOException;
-import java.io.RandomAccessFile;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -34,25 +30,34 @@ import shoal.verticles.store.StoredFile;
 final class SpreadPull {
     private final Host host;
     private final Pull pull;
-    private final RemoteModel remote;
     private final Gguf header;
     private final Pieces pieces;
     private final String name;
-    private final Path spool;
+    private final SpreadPass pass;
 
-    SpreadPull(Host host, Pull pull, RemoteModel remote, Gguf header) throws IOException {
+    SpreadPull(Host host, Pull pull, RemoteModel remote, List<ModelFiles.Origin> origins, Gguf header)
+            throws IOException {
         this.host = host;
         this.pull = pull;
-        this.remote = remote;
         this.header = header;
         pieces = Pieces.of(remote.size());
         name = pull.note().name().shown();
-        spool = host.disk().downloads().resolve(ModelEntry.fileOf(name, 0) + ".share");
-        Files.deleteIfExists(spool);
+        pass = new SpreadPass(remote, origins, host.disk().downloads().resolve(ModelEntry.fileOf(name, 0) + ".share"));
     }
 
-    /** @throws IOException if the disks cannot hold it */
+    /**
+     * A pass that has begun keeps its plan, also while machines are off, since another plan would need other pieces here.
+     *
+     * @throws IOException if the disks cannot hold it
+     */
     List<ModelFiles.Share> plan(Survey survey) throws IOException {
+        if (!pass.shares().isEmpty()
+                && pass.shares().stream()
+                        .allMatch(share ->
+                                host.book().roster().member(share.machine()).isPresent())) {
+            return pass.shares();
+        }
+        pass.discard();
         List<Survey.Seen> machines = survey.computing();
         boolean isPrivate = host.book().roster().charter().isPrivate();
         if (isPrivate
@@ -100,38 +105,19 @@ final class SpreadPull {
                 .filter(share -> share.machine().equals(host.book().machine()))
                 .map(ModelFiles.Share::layers)
                 .toList());
-        pull.promise(own.sizeIn(pieces));
-        pull.writes(spool);
-        // The store takes no piece before it has the tree.
-        try (var kept = new RandomAccessFile(spool.toFile(), "rw")) {
-            var tree = new MerkleTree(pieces);
-            remote.beginHashing();
-            for (int piece = 0; piece < pieces.count(); piece++) {
-                pull.progress(name, pieces.offsetOf(piece), pieces.length());
-                byte[] bytes = remote.read(pieces.offsetOf(piece), pieces.sizeOf(piece));
-                tree.add(ByteBuffer.wrap(bytes), host.store().hasher());
-                if (own.get(piece)) {
-                    kept.write(bytes);
-                }
-            }
-            remote.requireListedHashes();
-            pull.note("storing this machine's share");
-            Hash256 root =
-                    host.store().begin(Metainfo.of(file, tree.finish()), 0).piecesRoot();
-            host.disk().claim(root, name);
-            // From the back, so that the spool shrinks as the store grows.
-            for (int piece = pieces.count() - 1; piece >= 0; piece--) {
-                if (own.get(piece)) {
-                    var bytes = new byte[pieces.sizeOf(piece)];
-                    kept.seek(kept.length() - bytes.length);
-                    kept.readFully(bytes);
-                    kept.setLength(kept.length() - bytes.length);
-                    Holding.write(host, root, piece, bytes);
-                }
-            }
-            return host.store().settle(root);
-        } finally {
-            Files.deleteIfExists(spool);
-        }
+        long ownBytes = own.sizeIn(pieces);
+        pull.promise(ownBytes);
+        pass.files().forEach(pull::writes);
+        MerkleTree.Result tree =
+                pass.hash(shares, own, host.store().hasher(), done -> pull.progress(name, done, pieces.length()));
+        StoredFile begun = host.store().begin(Metainfo.of(file, tree), 0);
+        Hash256 root = begun.piecesRoot();
+        host.disk().claim(root, name);
+        pass.store(
+                own,
+                begun.verified(),
+                (piece, bytes) -> Holding.write(host, root, piece, bytes),
+                done -> pull.step("storing this machine's share", done, ownBytes));
+        return host.store().settle(root); // The bookmark goes with the pull's other files, once the model is listed.
     }
 }

@@ -28,6 +28,9 @@ record WebPull(Pull pull, Path partial, long roomBytes) implements ResumableDown
 
     /** @param origins bound the address and its redirects, unless the machine's user asks. Only that user's requests carry logins */
     void run(Map<String, String> environment, Set<String> origins, Path target) throws IOException {
+        if (Files.exists(target)) { // Its name has this pull's stamp, so the last process has ended after the download.
+            return;
+        }
         PullName name = pull.note().name();
         WebClient web = name.isLocal()
                 ? new WebClient(environment, new HubToken(environment))
@@ -41,7 +44,7 @@ record WebPull(Pull pull, Path partial, long roomBytes) implements ResumableDown
         List.of(partial, validator(), target).forEach(pull::writes);
         try {
             new ResumableDownload(web, WebAddress.parse(LinkText.clean(name.typed())), TIMEOUT, 0, this)
-                    .run(new Retries(ResumableDownload.ATTEMPTS, Thread::sleep, pull::note));
+                    .run(new Retries(ResumableDownload.ATTEMPTS, Thread::sleep, pull));
         } catch (IOException failure) {
             throw new IOException(name.shown() + " cannot be downloaded: " + WebClient.reason(failure), failure);
         }

@@ -6,15 +6,12 @@ import java.io.Closeable;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.driver.Pulse;
 
-/** Keeps the system awake while the machine computes or fetches, and only then. */
+/** Keeps the system awake while the machine computes or fetches pieces. A pull holds a {@link SleepLock} of its own. */
 public final class AwakeVerticle extends VerticleBase {
-    private static final Logger LOG = LoggerFactory.getLogger(AwakeVerticle.class);
     /** No system sleeps sooner than a minute after its last use. */
     private static final long PACE_MILLIS = 2000;
 
@@ -58,8 +55,7 @@ public final class AwakeVerticle extends VerticleBase {
         if (!works) {
             release();
         } else if (held == null) {
-            held = vertx.executeBlocking(lock, false)
-                    .onFailure(failure -> LOG.debug("the system is not kept awake: {}", failure.getMessage()));
+            held = vertx.executeBlocking(lock, false);
         }
         return works;
     }

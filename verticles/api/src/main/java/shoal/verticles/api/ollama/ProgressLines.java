@@ -13,12 +13,16 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** The answer to a pull or a create: one line of JSON for each step, or only the last if the client wants no stream. */
 final class ProgressLines {
+    /** A step that stands still is told again this often, since clients and proxies end a stream that is silent for long. */
+    private static final long REPEAT_NANOS = 10_000_000_000L;
+
     private final RoutingContext request;
     private final HttpServerResponse response;
     private final Context context;
     private final boolean streams;
 
     private ModelOrder.Step last = new ModelOrder.Step("", 0, 0);
+    private long toldNanos;
 
     ProgressLines(RoutingContext request, ObjectNode body) {
         this.request = request;
@@ -30,7 +34,8 @@ final class ProgressLines {
     /** Any thread may call it. Returns whether the client is still there. */
     boolean tell(ModelOrder.Step step) {
         context.runOnContext(_ -> {
-            if (streams && isOpen() && !step.equals(last) && !response.writeQueueFull()) {
+            boolean isDue = !step.equals(last) || System.nanoTime() - toldNanos > REPEAT_NANOS;
+            if (streams && isOpen() && isDue && !response.writeQueueFull()) {
                 advance(step);
             }
         });
@@ -61,12 +66,14 @@ final class ProgressLines {
         return !response.closed() && !response.ended();
     }
 
-    /** Progress is sampled, so a bar would stop short of its end. */
+    /** Progress is sampled, so a bar would stop short of its end. It stays where it is for a pause, which has bytes and no total. */
     private void advance(ModelOrder.Step step) {
-        if (!step.status().equals(last.status()) && last.completed() < last.total()) {
+        boolean isPause = step.total() == 0 && step.completed() > 0;
+        if (!isPause && !step.status().equals(last.status()) && last.completed() < last.total()) {
             write(line(new ModelOrder.Step(last.status(), last.total(), last.total())));
         }
         last = step;
+        toldNanos = System.nanoTime();
         write(line(step));
     }
 

@@ -102,6 +102,7 @@ public record SwarmModels(SwarmPage page) {
     /** Shows the progress, and returns the model's entry. @param json whether the progress goes to standard output, as Ollama's lines before that of success */
     JsonNode pull(String typed, boolean json) throws IOException, InterruptedException {
         var bar = new TransferProgress(false);
+        var told = new AtomicReference<>("");
         var goesOn = new Thread(
                 () -> System.err.println("\nThe pull goes on: shoal list shows how far it is, shoal rm ends it."));
         Runtime.getRuntime().addShutdownHook(goesOn);
@@ -123,6 +124,7 @@ public record SwarmModels(SwarmPage page) {
                         if (status.equals("success")) {
                             return;
                         }
+                        boolean isRepeated = status.equals(told.getAndSet(status));
                         if (json) {
                             System.out.println(step);
                         } else if (step.has("total")) {
@@ -131,7 +133,7 @@ public record SwarmModels(SwarmPage page) {
                                     step.path("completed").asLong(0),
                                     step.path("total").asLong(),
                                     Map.of());
-                        } else {
+                        } else if (!isRepeated) {
                             bar.endLine();
                             bar.remark(status);
                         }
