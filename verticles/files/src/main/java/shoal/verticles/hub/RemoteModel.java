@@ -20,11 +20,6 @@ public final class RemoteModel implements AutoCloseable {
     private final List<RemotePart> parts = new ArrayList<>();
     private final FileLayout layout;
 
-    /** For a job that does not wait for the network. */
-    public RemoteModel(Map<String, String> environment, List<ModelFiles.Origin> origins) throws IOException {
-        this(environment, origins, ResolveListener.SILENT, Thread::sleep);
-    }
-
     /** @throws IOException also for a file that is not on this user's hub, since another member may have named it */
     public RemoteModel(
             Map<String, String> environment,

@@ -2,6 +2,7 @@ package shoal.verticles.models;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,6 +19,7 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.web.Retries;
 
 /**
  * Brings this machine's part of one pulled model: its header, its share, and on a mirror all of it. With the header comes the hash
@@ -147,7 +149,19 @@ final class Holding {
         }
         long left = missing.sizeIn(pieces);
         host.store().begin(here.metainfo(), left);
-        try (var remote = new RemoteModel(host.environment(), files.origins())) {
+        long all = left;
+        owedBytes = all;
+        // Once a piece has come, a lost network is no trouble to end the pull's command with.
+        var waiting = new Retries.Listener() {
+            @Override
+            public void note(String line) {}
+
+            @Override
+            public Duration patience() {
+                return ended || owedBytes == all ? Duration.ZERO : Pull.PATIENCE;
+            }
+        };
+        try (var remote = new RemoteModel(host.environment(), files.origins(), waiting, Thread::sleep)) {
             for (int piece = missing.nextSet(0); piece >= 0 && !ended; piece = missing.nextSet(piece + 1)) {
                 owedBytes = left;
                 write(host, files.root(), piece, remote.read(pieces.offsetOf(piece), pieces.sizeOf(piece)));
