@@ -81,7 +81,9 @@ export class Library {
   #row(name) {
     const stored = store?.models.find((each) => each.name === name);
     const model = models.find(({ id }) => id === name);
-    const pull = this.#pulls.get(name) ?? (stored?.state === "pulling" ? stored : undefined);
+    const pull =
+      this.#pulls.get(name) ??
+      (stored?.state === "pulling" ? { ...stored, status: stored.reason || "pulling" } : undefined);
     const facts = element("div");
     if (pull) facts.append(...progress(pull));
     else if (stored) {
