@@ -44,7 +44,7 @@ final class LinuxCores {
     }
 
     /** @param list such as {@code 0-3,8} */
-    private static BitSet parseList(String list) {
+    static BitSet parseList(String list) {
         var cpus = new BitSet();
         for (String range : list.strip().split(",", -1)) {
             String[] ends = range.split("-", -1);

@@ -31,11 +31,11 @@ final class MacCores {
         return cores > 0 ? cores : number(sysctl, "hw.physicalcpu");
     }
 
-    private static int number(Sysctl sysctl, String name) throws IOException {
+    static int number(Sysctl sysctl, String name) throws IOException {
         return sysctl.read(name).get(ValueLayout.JAVA_INT_UNALIGNED, 0);
     }
 
-    private static MemorySegment sysctl(String name) throws IOException {
+    static MemorySegment sysctl(String name) throws IOException {
         Arena arena = Arena.ofAuto();
         MemorySegment value = arena.allocate(VALUE_BYTES, Long.BYTES);
         MemorySegment size = arena.allocateFrom(ValueLayout.JAVA_LONG, VALUE_BYTES - 1L);

@@ -7,6 +7,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.cpu.Throttle;
 
 /**
  * A small pool of platform threads for computing. Any thread may run any piece of work, but each output belongs to
@@ -44,6 +45,12 @@ public final class ComputePool implements AutoCloseable {
     private static final int LEAST_PIECES_PER_THREAD = 3;
     private static final int MOST_PIECES_PER_THREAD = 16;
 
+    /**
+     * Under a {@link Throttle} the caller rests after so much computing. A shorter step is left whole, and its owner rests after it, so
+     * that the step's measured time is its own.
+     */
+    private static final long REST_AFTER_NANOS = 100_000_000;
+
     private final List<Worker> workers = new ArrayList<>();
     private final int threads;
 
@@ -57,7 +64,7 @@ public final class ComputePool implements AutoCloseable {
     public ComputePool(int threads) {
         this.threads = threads;
         for (int i = 1; i < threads; i++) {
-            Worker worker = new Worker();
+            Worker worker = new Worker(i);
             worker.setName("shoal-compute-" + i);
             worker.setDaemon(true);
             workers.add(worker);
@@ -94,18 +101,20 @@ public final class ComputePool implements AutoCloseable {
 
     /** Ranges of least to most; only the last may be smaller. */
     private void share(int size, int least, int most, RangeBody body) {
-        if (size <= least || workers.isEmpty()) {
+        Throttle.rest(REST_AFTER_NANOS);
+        int allowed = Throttle.threads(threads);
+        if (size <= least || allowed == 1) {
             for (int from = 0; from < size; from += most) {
                 body.accept(from, Math.min(size, from + most));
             }
             return;
         }
-        Job job = new Job(size, least, most, threads, body, Thread.currentThread());
+        Job job = new Job(size, least, most, allowed, body, Thread.currentThread());
         turn.lock();
         try {
             current = job;
             for (Worker worker : workers) {
-                if (worker.parked) {
+                if (worker.parked && worker.number < allowed) {
                     LockSupport.unpark(worker);
                 }
             }
@@ -192,21 +201,29 @@ public final class ComputePool implements AutoCloseable {
     }
 
     private final class Worker extends Thread {
+        /** From 1 on; the caller is thread 0. */
+        private final int number;
+
         private volatile boolean parked;
+
+        Worker(int number) {
+            this.number = number;
+        }
 
         @Override
         public void run() {
             Job seen = null;
             while (!closed) {
                 Job job = current;
-                if (job != null && job != seen) {
+                boolean isLeftOut = job != null && number >= job.threads;
+                if (job != null && job != seen && !isLeftOut) {
                     job.work();
                     seen = job;
-                } else if (!spinForAnother(seen)) {
+                } else if (isLeftOut || !spinForAnother(seen)) {
                     seen = null; // This frees a finished job. Seeing it again does no harm.
                     parked = true;
                     Job late = current;
-                    if (!closed && (late == null || late.isTaken())) {
+                    if (!closed && (late == null || late.isTaken() || number >= late.threads)) {
                         LockSupport.park(this);
                     }
                     parked = false;

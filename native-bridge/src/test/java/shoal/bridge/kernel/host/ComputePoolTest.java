@@ -5,9 +5,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Phaser;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import shoal.bridge.cpu.Throttle;
 
 @Timeout(60)
 class ComputePoolTest {
@@ -32,6 +36,28 @@ class ComputePoolTest {
                     }
                 }
             }
+        }
+    }
+
+    @Test
+    void aThrottleLeavesWorkersOutUntilItIsLifted() {
+        try (var pool = new ComputePool(3)) {
+            for (double cores : new double[] {2.5, 0.9}) {
+                Throttle.limit(cores);
+                Set<Thread> threads = ConcurrentHashMap.newKeySet();
+                for (int round = 0; round < 200; round++) {
+                    pool.run(20, _ -> {
+                        threads.add(Thread.currentThread());
+                        Thread.yield();
+                    });
+                }
+                assertTrue(threads.size() <= Math.max(1, cores), threads::toString);
+            }
+            Throttle.limit(Double.POSITIVE_INFINITY);
+            var all = new Phaser(3);
+            pool.run(3, _ -> all.arriveAndAwaitAdvance());
+        } finally {
+            Throttle.limit(Double.POSITIVE_INFINITY);
         }
     }
 

@@ -243,7 +243,8 @@ public record Profile(
             @Nullable String holdExperts,
             String remoteExperts,
             int groupPort,
-            boolean sparesBattery) {
+            boolean sparesBattery,
+            boolean givesWay) {
         /** Null if the coordinator decides. @throws ProfileException if it names no experts */
         public @Nullable ExpertShare heldExperts() {
             try {

@@ -7,6 +7,7 @@ import io.vertx.core.Vertx;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.LockSupport;
+import shoal.bridge.cpu.Throttle;
 
 /**
  * The one thread that computes: does what it is handed, in order. When there is nothing to do it looks out for a moment before it
@@ -58,6 +59,7 @@ final class ComputeThread implements AutoCloseable {
             Runnable task = waiting.poll();
             if (task != null) {
                 task.run();
+                Throttle.rest(0);
             } else if (closed) {
                 return;
             } else if (!lookOut()) {

@@ -1,4 +1,4 @@
-/** A machine's battery, and keeping it awake while it works. */
+/** A machine's battery, keeping it awake while it works, and giving way to its user's programs. */
 @NullMarked
 package shoal.verticles.power;
 

@@ -1,0 +1,126 @@
+package shoal.verticles.power;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.bridge.cpu.Throttle;
+import shoal.bridge.library.PageSettling;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Envelope;
+import shoal.codec.command.EnvelopeCodec;
+import shoal.codec.courtesy.Courtesy;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.store.ShardStore;
+
+/** Gives way to the user's other programs, as {@link Courtesy} decides. One event loop. */
+public final class CourtesyVerticle extends VerticleBase {
+    private static final Logger LOG = LoggerFactory.getLogger(CourtesyVerticle.class);
+
+    private final NodeId self;
+    private final CommandBus bus;
+    private final ShardStore store;
+    private final int threads;
+    private final BooleanSupplier computes;
+    private final OtherPrograms others = new OtherPrograms();
+    private @Nullable MachineDriver<Courtesy.Input, Courtesy.Effect> driver;
+    private long heldBytes;
+    private volatile boolean isInUse;
+
+    /** @param computes whether it has computed within the last seconds; it must not block */
+    public CourtesyVerticle(NodeId self, CommandBus bus, ShardStore store, int threads, BooleanSupplier computes) {
+        this.self = self;
+        this.bus = bus;
+        this.store = store;
+        this.threads = threads;
+        this.computes = computes;
+    }
+
+    /** Whether the machine stands back for its user. Any thread may ask. */
+    public boolean isInUse() {
+        return isInUse;
+    }
+
+    @Override
+    public Future<?> start() {
+        driver = new MachineDriver<>(vertx, new Courtesy(threads), new Courtesy.Input.Tick(), this::carryOut);
+        feed(new Courtesy.Input.Holds(0));
+        bus.listen(Addresses.BUSY, _ -> feed(new Courtesy.Input.Works()));
+        bus.listen(
+                Addresses.STAGES_CHANGED,
+                root -> bus.ask(Addresses.LOADED, new Local.AskLoaded())
+                        .onSuccess(loaded -> holds(loaded.shards(), root)));
+        return Future.succeededFuture();
+    }
+
+    @Override
+    public Future<?> stop() {
+        if (driver != null) {
+            driver.stop();
+        }
+        Throttle.limit(Courtesy.NO_LIMIT);
+        return Future.succeededFuture();
+    }
+
+    private void feed(Courtesy.Input input) {
+        if (driver != null) {
+            driver.feed(input);
+        }
+    }
+
+    private void holds(List<Local.LoadedShard> shards, Hash256 changed) {
+        long before = heldBytes;
+        heldBytes = shards.stream().mapToLong(Local.LoadedShard::memoryBytes).sum();
+        feed(new Courtesy.Input.Holds(heldBytes));
+        if (isInUse && heldBytes < before) {
+            // The system would keep weights that were read so often, and swap the user's programs out for them.
+            vertx.executeBlocking(
+                    () -> {
+                        store.find(changed).ifPresent(file -> PageSettling.evict(file.path()));
+                        return true;
+                    },
+                    false);
+        }
+    }
+
+    private void carryOut(Courtesy.Effect effect) {
+        switch (effect) {
+            case Courtesy.Effect.Measure() -> {
+                long held = heldBytes;
+                vertx.executeBlocking(() -> others.sample(held, System.nanoTime()))
+                        .onSuccess(sample -> {
+                            LOG.trace("{}", sample);
+                            feed(new Courtesy.Input.Measured(sample, computes.getAsBoolean()));
+                        })
+                        .onFailure(failure -> LOG.debug("other programs are not seen: {}", failure.getMessage()));
+            }
+            case Courtesy.Effect.Limit(double cores) -> Throttle.limit(cores);
+            case Courtesy.Effect.StandBack(Courtesy.Need need) -> {
+                LOG.info(
+                        "other programs need this machine's {}; it computes only where the others cannot hold the model",
+                        need == Courtesy.Need.MEMORY ? "memory" : "processor");
+                announce(true);
+            }
+            case Courtesy.Effect.Return() -> {
+                LOG.info("other programs leave this machine room again");
+                announce(false);
+            }
+        }
+    }
+
+    /** Coordinators of every version ask a node that says so for its capabilities, and then look for a better placement. */
+    private void announce(boolean inUse) {
+        isInUse = inUse;
+        bus.broadcast(EnvelopeCodec.write(
+                new Envelope.Request(UUID.randomUUID().toString(), self.toHex(), null, new Command.NodeReady())));
+    }
+}
