@@ -465,7 +465,9 @@ class HouseTest {
         may("verticles.torrent", "verticles.torrent.announce", "verticles.torrent.mainline");
         may("verticles.torrent", "verticles.torrent.udp", "verticles.torrent.utp", "verticles.torrent.mse");
         may("verticles.wake", "verticles.lan", "codec.wake");
-        may("verticles.power", "bridge.library");
+        may("codec.courtesy", "codec.base");
+        may("verticles.power", "bridge.cpu", "bridge.library", "codec.command", "codec.courtesy");
+        List.of("bridge.kernel.host", "verticles.inferencestage").forEach(user -> may(user, "bridge.cpu"));
         may("verticles.torrent.udp", "verticles.driver", "codec.base");
         may("verticles.torrent.webrtc", "verticles.torrent.tcp");
         may("verticles.tracker", "verticles.torrent.tcp");
