@@ -373,6 +373,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private void came(Member node) {
         roster.put(node);
         roster.leaves(node.id(), false);
+        untidy |= node.memoryBytes() == 0;
         tellWaiting("");
         if (holdings != null) {
             holdings.forgiveFailures();
@@ -663,7 +664,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     }
 
     private boolean isWanted(Holding holding) {
-        return lean && serving != null
+        // A node that offers no memory keeps no spares.
+        return (lean || roster.memoryBytes(holding.node()) == 0) && serving != null
                 ? holdingsOf(serving.cut(), serving.nodes()).contains(holding)
                 : holdings().isWanted(holding);
     }

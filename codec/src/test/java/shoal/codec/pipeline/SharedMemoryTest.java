@@ -34,6 +34,18 @@ class SharedMemoryTest {
     }
 
     @Test
+    void aNodeInUseDropsItsSpareAndKeepsWhatItComputes() {
+        world.answers(1);
+        world.nodes.forEach(node -> node.use(true));
+        world.run(5);
+        assertEquals(1, holders());
+        assertTrue(world.serves());
+        world.nodes.forEach(node -> node.use(false));
+        world.run(60);
+        assertEquals(2, holders());
+    }
+
+    @Test
     void stagesOfferTheirRoomAnewOnceNoAnswerRuns() {
         int before = world.used.size();
         world.answers(1);

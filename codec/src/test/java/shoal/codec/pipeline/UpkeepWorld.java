@@ -92,6 +92,9 @@ final class UpkeepWorld extends PlainSurroundings {
         boolean alive = true;
         boolean known;
         boolean leaving;
+        /** Whether other programs need it. As in the product, it then offers no memory for spares. */
+        boolean inUse;
+
         boolean relieved;
         String unfit = "";
         private boolean measured;
@@ -129,7 +132,7 @@ final class UpkeepWorld extends PlainSurroundings {
         }
 
         private Member member() {
-            return new Member(id, memory, null, loaded, Set.of(), unfit);
+            return new Member(id, inUse ? 0 : memory, null, loaded, Set.of(), unfit);
         }
 
         /** Its process ends, which its trip-wire tells. */
@@ -153,6 +156,11 @@ final class UpkeepWorld extends PlainSurroundings {
         void leave() {
             leaving = true;
             feed(new UpkeepInput.WantsToLeave(id));
+        }
+
+        void use(boolean needed) {
+            inUse = needed;
+            feed(new UpkeepInput.Came(member()));
         }
 
         void slowDown() {
