@@ -298,8 +298,11 @@ public final class EnvelopeCodec {
                                 .addObject()
                                 .put("pieces_root", root.toHex())
                                 .set("layers", layers(run))));
-                if (has.onBattery()) {
+                if (has.standsBack()) { // Earlier coordinators know no other reason.
                     capabilities.put("on_battery", true);
+                }
+                if (has.inUse()) {
+                    capabilities.put("in_use", true);
                 }
                 if (has.paging() != null) {
                     ObjectNode paging = capabilities
@@ -784,7 +787,8 @@ public final class EnvelopeCodec {
                                 link -> new Result.Link(link.node("node_id"), link.text("way"), link.text("why")))
                         : List.of(),
                 has.has("paging") ? paging(has.object("paging")) : null,
-                has.flagOr("on_battery", false),
+                has.flagOr("on_battery", false) && !has.flagOr("in_use", false),
+                has.flagOr("in_use", false),
                 has.has("layers_on_disk") ? layersOnDisk(has) : Map.of());
     }
 

@@ -54,7 +54,8 @@ public sealed interface Result {
      * @param embeds whether it computes embedding models and rerankers
      * @param architectures the model families that it runs; empty from an older node
      * @param paging null if it cannot page experts
-     * @param onBattery whether it is to compute only where the others cannot hold the model
+     * @param onBattery whether it spares its battery
+     * @param inUse whether its user's other programs need it
      * @param layersOnDisk of the models that are not whole here, by pieces root
      */
     record Capabilities(
@@ -79,9 +80,10 @@ public sealed interface Result {
             List<Link> links,
             @Nullable Paging paging,
             boolean onBattery,
+            boolean inUse,
             Map<Hash256, List<LayerRange>> layersOnDisk)
             implements Result {
-        /** Describes a node that tells of whole files only. */
+        /** Describes a node that no other program needs, and that tells of whole files only. */
         public Capabilities(
                 @Nullable Integer shardId,
                 @Nullable Integer pinnedShard,
@@ -126,6 +128,7 @@ public sealed interface Result {
                     links,
                     paging,
                     onBattery,
+                    false,
                     Map.of());
         }
 
@@ -379,6 +382,11 @@ public sealed interface Result {
                     ActivationType.BASELINE);
         }
 
+        /** Whether it is to compute only where the others cannot hold the model. */
+        public boolean standsBack() {
+            return onBattery || inUse;
+        }
+
         /** The same, but for how fast it is. */
         public Capabilities withSpeeds(List<Speed> others) {
             return new Capabilities(
@@ -403,6 +411,7 @@ public sealed interface Result {
                     links,
                     paging,
                     onBattery,
+                    inUse,
                     layersOnDisk);
         }
 
@@ -436,6 +445,7 @@ public sealed interface Result {
                     links,
                     paging,
                     onBattery,
+                    inUse,
                     layersOnDisk);
         }
     }

@@ -220,6 +220,7 @@ class EnvelopeCodecTest {
                                 List.of(),
                                 null,
                                 false,
+                                true,
                                 Map.of(HASH, List.of(new LayerRange(0, 1), new LayerRange(4, 5))))),
                 new Envelope.Success(
                         "PING_PEERS", "r", new Result.RoundTrips(List.of(new Result.RoundTrip(new NodeId(HASH), 250)))),

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,6 +40,7 @@ import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.power.AwakeVerticle;
 import shoal.verticles.power.Battery;
+import shoal.verticles.power.CourtesyVerticle;
 import shoal.verticles.power.SleepLock;
 import shoal.verticles.prefix.PrefillVerticle;
 import shoal.verticles.prefix.PrefixVerticle;
@@ -122,7 +124,14 @@ record RoleVerticles(
         if (book != null) {
             all.add(new AwakeVerticle(bus, stages == null ? () -> false : () -> !stages.isIdle(), SleepLock::take));
         }
-        all.add(new CommandVerticle(quic, bus, profile, role, files, machine(), software));
+        BooleanSupplier inUse = () -> false;
+        if (book != null && stages != null && profile.compute().givesWay()) {
+            var courtesy = new CourtesyVerticle(
+                    quic.nodeId(), bus, files, profile.compute().threadCount(), () -> !stages.isIdle());
+            all.add(courtesy);
+            inUse = courtesy::isInUse;
+        }
+        all.add(new CommandVerticle(quic, bus, profile, role, files, machine(inUse), software));
         if (role == Role.COORDINATOR || stages != null) {
             all.add(new GuardVerticle(quic, bus, profile, role));
         }
@@ -183,7 +192,7 @@ record RoleVerticles(
                         true);
     }
 
-    private CommandVerticle.Machine machine() {
+    private CommandVerticle.Machine machine(BooleanSupplier inUse) {
         String name = book == null ? "" : book.name();
         return stages == null
                 ? new CommandVerticle.Machine(
@@ -194,7 +203,8 @@ record RoleVerticles(
                         List::of,
                         List.of(),
                         () -> null,
-                        () -> false)
+                        () -> false,
+                        inUse)
                 : new CommandVerticle.Machine(
                         name,
                         stages.memoryBytes(),
@@ -203,7 +213,8 @@ record RoleVerticles(
                         stages::speeds,
                         StageHost.architectures(),
                         stages::paging,
-                        profile.compute().sparesBattery() ? new Battery()::isDischarging : () -> false);
+                        profile.compute().sparesBattery() ? new Battery()::isDischarging : () -> false,
+                        inUse);
     }
 
     private @Nullable String apiKey() {

@@ -61,7 +61,8 @@ public final class CommandVerticle extends VerticleBase {
             Supplier<List<Result.Speed>> speeds,
             List<String> architectures,
             Supplier<Result.@Nullable Paging> paging,
-            BooleanSupplier onBattery) {}
+            BooleanSupplier onBattery,
+            BooleanSupplier inUse) {}
 
     public CommandVerticle(
             Peers endpoint,
@@ -215,6 +216,7 @@ public final class CommandVerticle extends VerticleBase {
                 links,
                 machine.paging().get(),
                 machine.onBattery().getAsBoolean(),
+                machine.inUse().getAsBoolean(),
                 storedLayers.all());
     }
 }

@@ -115,7 +115,7 @@ final class Tenancy {
                         && !offered.isEmpty()
                         && members.isWorking(peers.nodeId())
                         && members.get(peers.nodeId()) instanceof Result.Capabilities here
-                        && !here.onBattery()
+                        && !here.standsBack()
                 ? (here.memoryBytes()
                                 - here.loaded().stream()
                                         .mapToLong(Result.LoadedShard::memoryBytes)
@@ -266,7 +266,7 @@ final class Tenancy {
         }
         Model model = driver.knownModel();
         List<Result.Capabilities> able = members.working().stream()
-                .filter(node -> !node.onBattery()
+                .filter(node -> !node.standsBack()
                         && Placer.memoryFor(model, node) >= weightsBytes() + weightsBytes() / NOTABLE_PART)
                 .toList();
         Map<NodeId, LikeSpeeds.Settled> speeds = Placer.speeds(model, members.working());

@@ -202,8 +202,8 @@ public final class GroupChoice {
                     busy.put(id, "it is pausing or leaving");
                 } else if (experts.isHolder(layout.model(), node)) {
                     busy.put(id, "it holds experts");
-                } else if (node.onBattery()) {
-                    busy.put(id, "it is on battery");
+                } else if (node.standsBack()) {
+                    busy.put(id, node.inUse() ? "other programs need it" : "it is on battery");
                 }
             }
         }

@@ -184,12 +184,12 @@ public final class Placer {
                                 now.nodes().stream().distinct().count() == 1
                                         ? now.nodes().getFirst()
                                         : null);
-                        boolean sparesBattery = measured.stream()
-                                .anyMatch(node -> node.onBattery()
+                        boolean relievesOne = measured.stream()
+                                .anyMatch(node -> node.standsBack()
                                         && now.runsOn(node.node())
                                         && best.question().candidates().stream()
                                                 .noneMatch(each -> each.id().equals(node.node())));
-                        PlacementPlan chosen = sparesBattery ? best.plan() : best.betterThan(now);
+                        PlacementPlan chosen = relievesOne ? best.plan() : best.betterThan(now);
                         Planned better = chosen == null
                                 ? null
                                 : cut(model, best.parts(), best.question(), chosen, best.mixture());
@@ -221,11 +221,11 @@ public final class Placer {
     /** @param positions as {@link Coordinator#neededContext} */
     private record Wish(int sequences, int positions, boolean keep, boolean explain) {}
 
-    /** Machines on battery compute only where the others cannot hold the model with as long a context. */
+    /** Machines on battery or in use compute only where the others cannot hold the model with as long a context. */
     private Planned compute(
             Model model, List<Result.Capabilities> nodes, LinkTimes links, Wish wish, @Nullable NodeId trunk) {
         List<Result.Capabilities> plugged =
-                nodes.stream().filter(node -> !node.onBattery()).toList();
+                nodes.stream().filter(node -> !node.standsBack()).toList();
         if (!plugged.isEmpty() && plugged.size() < nodes.size()) {
             try {
                 Planned without = computeOn(model, plugged, links, wish, trunk);
@@ -236,7 +236,7 @@ public final class Placer {
                 Planned with = computeOn(model, nodes, links, wish, trunk);
                 return with.context() > without.context() ? with : without;
             } catch (PlacementPlanner.NoPlacementException needed) {
-                LOG.debug("machines on battery are needed: {}", needed.getMessage());
+                LOG.debug("machines on battery or in use are needed: {}", needed.getMessage());
             }
         }
         return computeOn(model, nodes, links, wish, trunk);
@@ -468,7 +468,12 @@ public final class Placer {
             }
         }
         return new Member(
-                node.node(), holdsExperts ? 0 : memoryFor(model, node), node.pinnedShard(), loaded, onDisk, unfit);
+                node.node(),
+                holdsExperts || node.inUse() ? 0 : memoryFor(model, node),
+                node.pinnedShard(),
+                loaded,
+                onDisk,
+                unfit);
     }
 
     private static List<PlacementPlanner.Candidate> candidates(
