@@ -4,7 +4,7 @@ import { events } from "./api.js";
 
 /**
  * @typedef {[first: number, last: number]} Layers
- * @typedef {{id: string, name: string, role: string, state: string, layers: Layers[], kernels: string, host: string, cores: number, memory_bytes?: number, used_bytes?: number, tokens_per_second_alone?: number, on_battery?: boolean}} Machine
+ * @typedef {{id: string, name: string, role: string, state: string, layers: Layers[], kernels: string, host: string, cores: number, memory_bytes?: number, used_bytes?: number, tokens_per_second_alone?: number, on_battery?: boolean, in_use?: boolean}} Machine
  * @typedef {{from: string, to: string, way?: string, why?: string}} Link
  * @typedef {{resident_bytes: number, hits: number, late: number, misses: number}} Experts
  * @typedef {{node: string, layers: Layers, tokens_per_second: number, busy: number, experts?: Experts}} Stage

@@ -145,7 +145,7 @@ function card(machine, swarm) {
  *
  * @param {Machine} machine
  */
-function means({ memory_bytes, used_bytes, tokens_per_second_alone, on_battery }) {
+function means({ memory_bytes, used_bytes, tokens_per_second_alone, on_battery, in_use }) {
   return element(
     "small",
     { class: "means" },
@@ -153,6 +153,7 @@ function means({ memory_bytes, used_bytes, tokens_per_second_alone, on_battery }
       memory_bytes ? `${bytes(used_bytes ?? 0)} of ${bytes(memory_bytes)}` : "",
       tokens_per_second_alone ? `${rounded(tokens_per_second_alone)} tokens/s alone` : "",
       on_battery ? "on battery" : "",
+      in_use ? "in use" : "",
     ),
   );
 }

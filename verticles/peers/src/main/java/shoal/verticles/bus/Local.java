@@ -833,7 +833,7 @@ public sealed interface Local {
      * @param usedBytes of these, for the layers of all models
      * @param tokensPerSecond if it computed all of this model; 0 while it is not measured
      */
-    record Means(long memoryBytes, long usedBytes, double tokensPerSecond, boolean onBattery) {}
+    record Means(long memoryBytes, long usedBytes, double tokensPerSecond, boolean onBattery, boolean inUse) {}
 
     /**
      * Nodes that compute one stage together, as they reported a few seconds ago at most.

@@ -231,6 +231,12 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
                         .filter(Result.Capabilities::onBattery)
                         .map(node -> node.node().toHex())
                         .toList());
+        report.put(
+                "in_use",
+                members.working().stream()
+                        .filter(Result.Capabilities::inUse)
+                        .map(node -> node.node().toHex())
+                        .toList());
         if (planned.mixture() != null && planned.mixture().chosen().kind() != MixturePlanner.Kind.LAYERS) {
             return Future.succeededFuture(new Local.PlanReply(report));
         }

@@ -12,6 +12,7 @@ public final class MachineJson {
         json.put("memory_bytes", means.memoryBytes())
                 .put("used_bytes", means.usedBytes())
                 .put("tokens_per_second_alone", Math.round(10 * means.tokensPerSecond()) / 10.0)
-                .put("on_battery", means.onBattery());
+                .put("on_battery", means.onBattery())
+                .put("in_use", means.inUse());
     }
 }

@@ -70,13 +70,16 @@ final class PlanText {
             }
             rows.add(List.of("  " + PlanCommand.name(id), work.isEmpty() ? whyIdle(node) : work));
         }
-        plan.path("on_battery")
-                .valueStream()
-                .map(JsonNode::asString)
-                .filter(id -> nodes.stream()
-                        .noneMatch(node -> node.path("node").asString().equals(id)))
-                .forEach(id -> rows.add(
-                        List.of("  " + PlanCommand.name(id), "is on battery, and the others can do without it")));
+        for (String reason : List.of("on_battery", "in_use")) {
+            plan.path(reason)
+                    .valueStream()
+                    .map(JsonNode::asString)
+                    .filter(id -> nodes.stream()
+                            .noneMatch(node -> node.path("node").asString().equals(id)))
+                    .forEach(id -> rows.add(List.of(
+                            "  " + PlanCommand.name(id),
+                            "is " + reason.replace('_', ' ') + ", and the others can do without it")));
+        }
         String where = working.size() == 1
                 ? working.getFirst() + " alone"
                 : String.join(", ", working.subList(0, working.size() - 1)) + " and " + working.getLast();

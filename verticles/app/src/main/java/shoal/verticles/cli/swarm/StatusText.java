@@ -114,6 +114,9 @@ final class StatusText {
 
     private static String speed(JsonNode node) {
         double rate = node.path("tokens_per_second_alone").asDouble(0);
+        if (node.path("in_use").asBoolean(false)) {
+            return "in use";
+        }
         return node.path("on_battery").asBoolean(false)
                 ? "on battery"
                 : rate == 0 ? "" : PlanText.rate(rate) + " tokens/s";

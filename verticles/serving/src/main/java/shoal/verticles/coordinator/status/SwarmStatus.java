@@ -185,7 +185,8 @@ public final class SwarmStatus {
                                 .mapToLong(Result.LoadedShard::memoryBytes)
                                 .sum(),
                         model.get() instanceof Model known ? Placer.tokensPerSecond(known, machine) : 0,
-                        machine.onBattery()));
+                        machine.onBattery(),
+                        machine.inUse()));
     }
 
     private boolean isOfModel(Result.LoadedShard loaded) {
