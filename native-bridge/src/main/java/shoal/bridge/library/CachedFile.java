@@ -46,6 +46,15 @@ public final class CachedFile implements AutoCloseable {
                 linker.defaultLookup().findOrThrow(name), FunctionDescriptor.of(ValueLayout.JAVA_INT, arguments));
     }
 
+    /** Has the system forget what it keeps of a file in memory, but for the pages that are mapped. It does nothing outside Linux. */
+    public static void evict(Path file) {
+        if (IS_POSSIBLE) {
+            try (var open = new CachedFile(file)) {
+                open.letGo(0, 0); // A size of 0 means all.
+            }
+        }
+    }
+
     boolean isOpen() {
         return descriptor >= 0;
     }

@@ -75,15 +75,6 @@ public final class PageSettling implements AutoCloseable {
         }
     }
 
-    /** Has the system forget what it keeps of a file in memory, but for the pages that are mapped. It does nothing outside Linux. */
-    public static void evict(Path file) {
-        if ("Linux".equals(System.getProperty("os.name"))) {
-            try (var open = new CachedFile(file)) {
-                open.letGo(0, 0); // A size of 0 means all.
-            }
-        }
-    }
-
     private static @Nullable Object inodeOf(Path file) {
         try {
             return Files.readAttributes(file, BasicFileAttributes.class).fileKey();

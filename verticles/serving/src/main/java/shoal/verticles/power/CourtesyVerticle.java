@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.cpu.Throttle;
-import shoal.bridge.library.PageSettling;
+import shoal.bridge.library.CachedFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
@@ -85,7 +85,7 @@ public final class CourtesyVerticle extends VerticleBase {
             // The system would keep weights that were read so often, and swap the user's programs out for them.
             vertx.executeBlocking(
                     () -> {
-                        store.find(changed).ifPresent(file -> PageSettling.evict(file.path()));
+                        store.find(changed).ifPresent(file -> CachedFile.evict(file.path()));
                         return true;
                     },
                     false);
