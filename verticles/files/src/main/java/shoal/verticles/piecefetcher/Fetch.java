@@ -228,6 +228,11 @@ final class Fetch implements Sources.Listener {
         }
     }
 
+    /** Ends it, so that the requests that remain begin again, as urgently as they are themselves. */
+    void lostRequest() {
+        giveWay(1);
+    }
+
     private boolean giveWay(long pauseMillis) {
         if (finishing || over) {
             return false;

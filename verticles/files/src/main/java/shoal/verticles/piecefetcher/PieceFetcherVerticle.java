@@ -1,5 +1,7 @@
 package shoal.verticles.piecefetcher;
 
+import io.vertx.core.Promise;
+import java.util.IdentityHashMap;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
@@ -52,6 +54,9 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private final List<Endpoint> origins;
     /** The running downloads, by the requested hash and, once known, by info-hash and pieces root. */
     private final Map<Hash256, Fetch> running = new HashMap<>();
+
+    /** The requests that have no answer yet. Two that are equal are still two. */
+    private final Map<Local.FetchFile, Promise<Local.FileFetched>> requests = new IdentityHashMap<>();
 
     private final Fetch.Settings settings;
     private final SwarmWork work;
@@ -110,7 +115,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.FETCH, this::fetch);
+        bus.answerLocally(Addresses.FETCH, this::answer);
+        bus.listen(Addresses.FETCH_WITHDRAWN, this::withdraw);
         work.start();
         bus.listen(Addresses.ANSWERING, now -> {
             answering = now;
@@ -152,6 +158,34 @@ public final class PieceFetcherVerticle extends VerticleBase {
         work.does(own);
     }
 
+    private Future<Local.FileFetched> answer(Local.FetchFile wanted) {
+        if (requests.get(wanted) instanceof Promise<Local.FileFetched> asked) {
+            return asked.future();
+        }
+        Promise<Local.FileFetched> answer = Promise.promise();
+        requests.put(wanted, answer);
+        fetch(wanted)
+                .onComplete(_ -> requests.remove(wanted, answer))
+                .onSuccess(answer::tryComplete)
+                .onFailure(answer::tryFail);
+        return answer.future();
+    }
+
+    private void withdraw(Local.FetchFile wanted) {
+        Promise<Local.FileFetched> answer = requests.remove(wanted);
+        if (answer == null) {
+            return;
+        }
+        if (running.get(wanted.hash()) instanceof Fetch fetch && fetch.part().equals(wanted.part())) {
+            fetch.lostRequest();
+        }
+        answer.fail(withdrawn(wanted));
+    }
+
+    private static IllegalStateException withdrawn(Local.FetchFile wanted) {
+        return new IllegalStateException(wanted.name() + ": the request was withdrawn");
+    }
+
     private Future<Local.FileFetched> fetch(Local.FetchFile wanted) {
         Fetch other = running.get(wanted.hash());
         if (other == null || other.part().equals(wanted.part())) {
@@ -164,6 +198,9 @@ public final class PieceFetcherVerticle extends VerticleBase {
     }
 
     private Future<Local.FileFetched> inTurn(Local.FetchFile wanted) {
+        if (!requests.containsKey(wanted)) {
+            return Future.failedFuture(withdrawn(wanted));
+        }
         Fetch other = running.get(wanted.hash());
         if (other != null && other.part().equals(wanted.part())) {
             other.share(wanted);

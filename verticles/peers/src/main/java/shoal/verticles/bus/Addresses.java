@@ -91,6 +91,9 @@ public final class Addresses {
     /** The piece fetcher ends the download of the file with this pieces root. */
     public static final Topic<Hash256> FETCH_CANCEL = new Topic<>("local.fetch-cancel");
 
+    /** The piece fetcher fails this very request of {@link #FETCH}, and goes on only for others that want the same part. */
+    public static final Topic<Local.FetchFile> FETCH_WITHDRAWN = new Topic<>("local.fetch-withdrawn");
+
     /** The piece fetcher listens: where the swarm's models lie on this machine's hub, by pieces root. */
     public static final Topic<Map<Hash256, URI>> WEB_SEEDS = new Topic<>("local.web-seeds");
 

@@ -1,5 +1,7 @@
 package shoal.verticles.shardloader;
 
+import java.util.HashSet;
+import java.util.Set;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -71,6 +73,12 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private final Map<Command.LoadShard, Future<Result.ShardReady>> loading = new HashMap<>();
     /** Shards that are being fetched. */
     private final Map<Command.LoadShard, ComingShard> coming = new HashMap<>();
+    /** What each load waits for from the piece fetcher. */
+    private final Map<Command.LoadShard, Local.FetchFile> fetching = new HashMap<>();
+    /** Loads that UNLOAD_SHARD has overtaken, until they have ended. */
+    private final Set<Command.LoadShard> withdrawn = new HashSet<>();
+    /** Completes when those hold no memory any more. */
+    private Future<?> withdrawing = Future.succeededFuture();
     /** What is told to the DHT of what is loaded. */
     private final Map<Loaded, Hash256> announced = new HashMap<>();
 
@@ -121,7 +129,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
             return Future.failedFuture(
                     new CommandException("Shard " + command.shardId() + " is not one of 0.." + (total - 1) + "."));
         }
-        Future<Result.ShardReady> started = dropping.transform(_ -> bus.ask(Addresses.LOADED, new Local.AskLoaded()))
+        Future<Result.ShardReady> started = Future.join(dropping, withdrawing)
+                .transform(_ -> bus.ask(Addresses.LOADED, new Local.AskLoaded()))
                 .compose(loaded -> {
                     Local.LoadedShard known = find(loaded, command);
                     return known == null
@@ -253,7 +262,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 .part(wish.apply(new Local.Part.Header()), command.layers())
                 .compose(trunk -> trunk == null
                         ? fetchLayers(command, hash, name, strangers)
-                        : bus.ask(Addresses.FETCH, wish.apply(trunk))
+                        : ask(command, wish.apply(trunk))
                                 .compose(fetched -> vertx.executeBlocking(
                                         () -> store.find(fetched.piecesRoot()).orElseThrow(), false))
                                 .compose(file -> open(command, file)));
@@ -279,7 +288,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         var wish = new Local.FetchFile(
                         shard.hash, shard.name, List.of(), partOf(command), command.size(), null, strangers)
                 .as(command.urgency());
-        bus.ask(Addresses.FETCH, wish)
+        ask(command, wish)
                 .onSuccess(_ -> {
                     shard.meter.whole();
                     tellProgress(shard);
@@ -302,7 +311,16 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return ready.future().onComplete(_ -> {
             vertx.cancelTimer(timer);
             coming.remove(command, shard);
+            bus.tell(Addresses.FETCH_WITHDRAWN, wish); // Layers that were refused would hold up the next load.
         });
+    }
+
+    private Future<Local.FileFetched> ask(Command.LoadShard command, Local.FetchFile wish) {
+        if (withdrawn.contains(command)) {
+            return Future.failedFuture(new CommandException("Shard " + command.shardId() + " was unloaded meanwhile."));
+        }
+        fetching.put(command, wish);
+        return bus.ask(Addresses.FETCH, wish).onComplete(_ -> fetching.remove(command, wish));
     }
 
     /** A failover may have asked for the same layers meanwhile, and has the memory for them then. */
@@ -574,6 +592,12 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 && (hash == null || hash.equals(shard.piecesRoot()) || hash.equals(shard.infoHash()));
     }
 
+    private static boolean isMeant(Command.UnloadShard command, Command.LoadShard load) {
+        return command.shardId() == load.shardId()
+                && (command.layers() == null || command.layers().equals(load.layers()))
+                && (command.infoHash() == null || command.infoHash().equals(load.infoHash()));
+    }
+
     private void dropped(Local.LoadedShard shard) {
         release(shard);
         bus.tell(Addresses.STAGES_CHANGED, shard.piecesRoot());
@@ -607,7 +631,34 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return dropping;
     }
 
+    /** A load that still runs is ended first. The pieces that it has fetched stay in the store. */
     private Future<Result.ShardDropped> unload(Command.UnloadShard command) {
+        List<Command.LoadShard> overtaken =
+                loading.keySet().stream().filter(load -> isMeant(command, load)).toList();
+        if (overtaken.isEmpty()) {
+            return close(command);
+        }
+        Future<Result.ShardDropped> done = Future.join(overtaken.stream().map(this::withdraw).toList())
+                .transform(_ -> close(command))
+                .otherwise(new Result.ShardDropped(command.shardId()));
+        withdrawing = Future.join(withdrawing, done).mapEmpty();
+        return done;
+    }
+
+    private Future<?> withdraw(Command.LoadShard load) {
+        withdrawn.add(load);
+        if (fetching.get(load) instanceof Local.FetchFile wish) {
+            bus.tell(Addresses.FETCH_WITHDRAWN, wish);
+        }
+        ComingShard shard = coming.get(load);
+        return Objects.requireNonNull(loading.remove(load))
+                .transform(_ -> shard == null || shard.root() == null || load.urgency().isBackground()
+                        ? Future.succeededFuture()
+                        : shard.opened.future())
+                .onComplete(_ -> withdrawn.remove(load));
+    }
+
+    private Future<Result.ShardDropped> close(Command.UnloadShard command) {
         return bus.ask(Addresses.LOADED, new Local.AskLoaded()).compose(loaded -> {
             var closing = new ArrayList<Future<?>>();
             for (Local.LoadedShard shard : loaded.shards()) {

@@ -237,6 +237,36 @@ class LayersLoadTest {
         }
     }
 
+    /** The load that is ended has all the memory, and its download would keep the file's next one waiting. */
+    @Test
+    void layersThatAreUnloadedWhileTheyComeMakeWayForOthers() throws Exception {
+        byte[] bytes = model();
+        var tree = new MerkleTree(Pieces.of(bytes.length));
+        tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
+        Metainfo file = Metainfo.of("stories.gguf", tree.finish());
+        Peer node = node(List.of(), "compute.memoryBytes=" + (bytes.length + bytes.length / 8));
+        var told = new LinkedBlockingQueue<Command.ShardProgress>();
+        node.bus.onNews(Command.ShardProgress.class, (_, progress) -> told.add(progress));
+        try (var seeder = ScriptedSeeder.ofFirst(file.pieces().count() / 2, file, bytes)) {
+            node.hint(seeder.contact());
+            var all = new LayerRange(0, 7);
+            var loading =
+                    node.bus.ask(Addresses.LOAD_SHARD, new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()));
+            Command.ShardProgress half;
+            do {
+                half = told.poll(20, TimeUnit.SECONDS);
+                assertNotNull(half);
+            } while (half.layersReady() == null || half.layersReady() < 1);
+
+            await(node.bus.ask(Addresses.UNLOAD_SHARD, new Command.UnloadShard(3, all, file.piecesRoot())));
+            assertThrows(CompletionException.class, () -> await(loading));
+            seeder.open();
+            load(node, 0, new LayerRange(0, 5), file.piecesRoot());
+            assertEquals(1, host.loaded().size());
+            assertFalse(node.store.find(file.piecesRoot()).orElseThrow().isWhole(), "the download went on");
+        }
+    }
+
     /** What can't run here is refused before it has been fetched. */
     @Test
     void whatHasNoPlaceInMemoryIsRefusedWhileItComes() throws Exception {

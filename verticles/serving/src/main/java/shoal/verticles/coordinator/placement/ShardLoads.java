@@ -44,6 +44,11 @@ public final class ShardLoads {
     private final ModelFinder finder;
     private final Map<Standing.Spare, Runnable> firstLayers = new HashMap<>();
 
+    /** The loads that have no answer yet. */
+    private final List<Sent> running = new ArrayList<>();
+
+    private record Sent(NodeId node, Command.LoadShard load) {}
+
     public ShardLoads(Peers endpoint, CommandBus bus, Commands commands, Members members, ModelFinder finder) {
         this.finder = finder;
         this.endpoint = endpoint;
@@ -87,8 +92,13 @@ public final class ShardLoads {
                         Milestone.LOAD_SENT, "sent LOAD_SHARD { shard_id: " + shard + " } to " + node.toShortHex()));
         var coming = new Standing.Spare(node, shard);
         firstLayers.put(coming, usable);
+        var sent = new Sent(node, load);
+        running.add(sent);
         Future<?> loaded = commands.ask(node, load, Result.ShardReady.class, LOAD_TIMEOUT)
-                .onComplete(_ -> firstLayers.remove(coming, usable))
+                .onComplete(_ -> {
+                    firstLayers.remove(coming, usable);
+                    running.remove(sent);
+                })
                 .onSuccess(
                         _ -> LOG.info("shard {} (layers {}) is loaded on {}", shard, wish.layers(), node.toShortHex()));
         List<NodeId> neighbours = wish.neighbours();
@@ -113,22 +123,37 @@ public final class ShardLoads {
         return commands.ask(spare.node(), ready, Result.StandsBy.class, STAND_BY_TIMEOUT);
     }
 
+    /** Drops layers, or ends their load. */
     public Future<?> unload(Model model, NodeId node, LayerRange layers) {
         Hash256 root = root(model, layers);
-        // The command must name the shard id under which the layers were loaded.
+        // The command must name the shard id under which the layers were asked for.
+        List<Integer> coming = running.stream()
+                .filter(sent -> sent.node().equals(node)
+                        && root.equals(sent.load().infoHash())
+                        && layers.equals(sent.load().layers()))
+                .map(sent -> sent.load().shardId())
+                .distinct()
+                .toList();
+        return (coming.isEmpty() ? loadedAs(node, root, layers).map(List::of) : Future.succeededFuture(coming))
+                .compose(shards -> Future.join(shards.stream()
+                        .map(shard -> commands.ask(
+                                node,
+                                new Command.UnloadShard(shard, layers, root),
+                                Result.ShardDropped.class,
+                                UNLOAD_TIMEOUT))
+                        .toList()))
+                .onSuccess(_ -> LOG.info("layers {} of an older cut are dropped by {}", layers, node.toShortHex()))
+                .onFailure(failure -> LOG.debug("{}", failure.getMessage()));
+    }
+
+    private Future<Integer> loadedAs(NodeId node, Hash256 root, LayerRange layers) {
         return commands.ask(node, new Command.GetCapabilities(), Result.Capabilities.class, UNLOAD_TIMEOUT)
                 .map(told -> told.loaded().stream()
                         .filter(has ->
                                 has.piecesRoot().equals(root) && has.layers().equals(layers))
                         .findFirst()
-                        .orElseThrow(CommandException::notLoaded))
-                .compose(has -> commands.ask(
-                        node,
-                        new Command.UnloadShard(has.shardId(), layers, root),
-                        Result.ShardDropped.class,
-                        UNLOAD_TIMEOUT))
-                .onSuccess(_ -> LOG.info("layers {} of an older cut are dropped by {}", layers, node.toShortHex()))
-                .onFailure(failure -> LOG.debug("{}", failure.getMessage()));
+                        .orElseThrow(CommandException::notLoaded)
+                        .shardId());
     }
 
     private static Hash256 root(Model model, LayerRange layers) {
