@@ -318,6 +318,7 @@ class HouseTest {
                 "bridge.kernel.vector",
                 "codec.gguf");
         may("bridge.model", "bridge.kernel", "bridge.kernel.scalar", "bridge.library", "codec.base", "codec.gguf");
+        may("bridge.model", "codec.pipeline");
         may("bridge.model.arch", "bridge.model", "bridge.kernel", "codec.base", "codec.gguf");
         may("bridge.model.text", "bridge.model.text.jinja", "codec.base", "codec.gguf");
         may("bridge.expert", "bridge.kernel", "bridge.library", "bridge.model");

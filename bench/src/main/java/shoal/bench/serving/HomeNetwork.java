@@ -31,8 +31,8 @@ final class HomeNetwork implements AutoCloseable {
     private final List<String> made = new ArrayList<>();
     private final int megabits;
 
-    /** One machine's namespace. */
-    record Space(String name, String address) {
+    /** One machine's namespace, and its port at the switch. */
+    record Space(String name, String address, String port) {
         /** Put before a command, this runs it here. */
         List<String> prefix() {
             return List.of("ip", "netns", "exec", name);
@@ -87,8 +87,8 @@ final class HomeNetwork implements AutoCloseable {
             run("ip -n %s link set br0 up", hub);
         }
         int host = FIRST_HOST + made.size() - 1;
-        var space = new Space(label + "-" + host, NET + host);
         String port = "port" + host;
+        var space = new Space(label + "-" + host, NET + host, port);
         make(space.name());
         run("ip link add %s netns %s type veth peer name eth0 netns %s", port, hub, space.name());
         run("ip -n %s link set %s master br0 up", hub, port);
@@ -96,8 +96,7 @@ final class HomeNetwork implements AutoCloseable {
         run("ip -n %s addr add %s/24 brd + dev eth0", space.name(), space.address());
         // Multicast needs a route. The router is not there.
         run("ip -n %s route add default via %s1", space.name(), NET);
-        limit(space.name(), "eth0");
-        limit(hub, port);
+        limit(space, megabits + "mbit burst 256k latency 50ms"); // The queue stands for a home's router.
         return space;
     }
 
@@ -107,12 +106,17 @@ final class HomeNetwork implements AutoCloseable {
         run("ip -n %s link set lo up", name);
     }
 
-    /** The queue of 50 ms stands for a home's router. */
-    private void limit(String space, String link) throws IOException, InterruptedException {
-        run("tc -n %s qdisc add dev %s root tbf rate %smbit burst 256k latency 50ms", space, link, megabits);
+    /** Lets one machine's link carry only so many bits a second from now on.  */
+    void choke(Space space, long bits) throws IOException, InterruptedException {
+        limit(space, bits + "bit burst 8k latency 200ms");
     }
 
-    private static void run(String format, Object... words) throws IOException, InterruptedException {
+    private void limit(Space space, String rate) throws IOException, InterruptedException {
+        run("tc -n %s qdisc replace dev eth0 root tbf rate %s", space.name(), rate);
+        run("tc -n %s qdisc replace dev %s root tbf rate %s", hub, space.port(), rate);
+    }
+
+private static void run(String format, Object... words) throws IOException, InterruptedException {
         String command = String.format(Locale.ROOT, format, words);
         Process process =
                 new ProcessBuilder(command.split(" ")).redirectErrorStream(true).start();

@@ -145,6 +145,10 @@ final class Household implements AutoCloseable {
             return "http://127.0.0.1:" + port + "/v1";
         }
 
+        void choke(long bitsPerSecond) throws IOException, InterruptedException {
+            network.choke(space, bitsPerSecond);
+        }
+
         /** As {@code kill -9}. */
         void kill() {
             if (process != null) {

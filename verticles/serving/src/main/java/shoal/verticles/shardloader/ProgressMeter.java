@@ -1,5 +1,7 @@
 package shoal.verticles.shardloader;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.function.LongSupplier;
@@ -11,12 +13,18 @@ import shoal.verticles.bus.Local;
 final class ProgressMeter {
     private static final long LEAST_INTERVAL_NANOS = 500_000_000;
 
+    /** The rate is that of about so long. On a slow link many seconds pass between two pieces. */
+    private static final long WINDOW_NANOS = 20_000_000_000L;
+
+    private record Mark(long nanos, long verifiedBytes) {}
+
+    /** When the bytes grew, oldest first. The first is the last one before the window. */
+    private final List<Mark> marks = new ArrayList<>();
+
     private final LongSupplier clock;
     private Local.@Nullable FetchProgress latest;
     private Command.@Nullable ShardProgress last;
-    private Local.@Nullable FetchProgress measured;
-    private long measuredNanos;
-    private double bytesPerSecond;
+    private long markedSize;
     private boolean whole;
     private boolean moved;
 
@@ -48,7 +56,7 @@ final class ProgressMeter {
             return null;
         }
         long verified = now.verifiedBytes();
-        measure(now);
+        double bytesPerSecond = measure(now);
         double seconds = verified == now.size() ? 0 : (now.size() - verified) / bytesPerSecond;
         boolean known = seconds <= Command.ShardProgress.MAX_SECONDS_LEFT;
         var sources = new HashMap<String, Long>();
@@ -64,21 +72,26 @@ final class ProgressMeter {
         return moved;
     }
 
-    /** The rate is unknown for the first interval: a fetch's first report covers its handshakes too, and is far too low. */
-    private void measure(Local.FetchProgress now) {
+    /** Returns the bytes a second, or 0 in the first interval: a fetch's first report covers its handshakes too. */
+    private double measure(Local.FetchProgress now) {
         long nanos = clock.getAsLong();
-        if (measured != null && measured.size() == now.size()) {
-            if (nanos - measuredNanos < LEAST_INTERVAL_NANOS) {
-                return;
-            }
-            double rate = Math.max(0, now.verifiedBytes() - measured.verifiedBytes()) * 1e9 / (nanos - measuredNanos);
-            bytesPerSecond = bytesPerSecond == 0 ? rate : (bytesPerSecond + rate) / 2;
+        if (markedSize != now.size()) {
+            markedSize = now.size();
+            marks.clear();
         }
-        measured = now;
-        measuredNanos = nanos;
+        if (marks.isEmpty() || marks.getLast().verifiedBytes() != now.verifiedBytes()) {
+            marks.add(new Mark(nanos, now.verifiedBytes()));
+        }
+        while (marks.size() > 2 && nanos - marks.get(1).nanos() > WINDOW_NANOS) {
+            marks.removeFirst();
+        }
+        Mark first = marks.getFirst();
+        return nanos - first.nanos() < LEAST_INTERVAL_NANOS
+                ? 0
+                : Math.max(0, now.verifiedBytes() - first.verifiedBytes()) * 1e9 / (nanos - first.nanos());
     }
 
-    /** What was told last, with the layers that are ready now; null if nothing was told yet of what they are a part of. */
+/** What was told last, with the layers that are ready now; null if nothing was told yet of what they are a part of. */
     Command.@Nullable ShardProgress again(int layersReady) {
         Command.ShardProgress told = last;
         return told == null || isOfHeader(told.verifiedBytes(), told.size())

@@ -51,6 +51,20 @@ class ProgressMeterTest {
         assertEquals(Arrays.asList(null, null, 9, 8), left);
     }
 
+    @Test
+    void theTimeLeftHoldsBetweenPiecesThatComeSeldom() {
+        var nanos = new AtomicLong();
+        var timed = new ProgressMeter(nanos::get);
+        for (int second = 0; second < 200; second++) {
+            nanos.set(second * 1_000_000_000L);
+            timed.heard(news(second / 10 * 10_000, 600_000));
+            Integer left = timed.tell(SHARD, null).secondsLeft();
+            if (second >= 30) {
+                assertEquals(600 - second, left, (600 - second) / 2.0, "at " + second);
+            }
+        }
+    }
+
     private static Local.FetchProgress news(long verified, long size) {
         return new Local.FetchProgress(Hash256.sha256(new byte[0]), "stories.gguf", verified, size, 1_000, Map.of());
     }

@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.codec.base.TimeLeft;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Locale;
@@ -62,7 +63,7 @@ final class MemberConsole {
                 && layers.get(progress.shardId()) instanceof LayerRange range) {
             show(
                     "layers " + text(range) + " load here, " + amounts(progress.verifiedBytes(), progress.size())
-                            + (progress.secondsLeft() == null ? "" : ", " + progress.secondsLeft() + " s left"),
+                            + (progress.secondsLeft() == null ? "" : ", " + TimeLeft.text(progress.secondsLeft())),
                     false);
         }
     }

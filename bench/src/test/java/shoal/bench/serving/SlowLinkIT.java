@@ -1,0 +1,70 @@
+package shoal.bench.serving;
+
+import org.junit.jupiter.api.io.TempDir;
+import java.nio.file.Files;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+
+/** The bundled model on a link so slow that its layers travel as long as gigabytes do in a home. */
+@Tag("slow")
+class SlowLinkIT {
+    /** Twice the time for which an answer waits while nothing advances. */
+    private static final int OUTLASTED_SECONDS = 120;
+
+    private static final String MODEL = "stories.gguf";
+    private static final String PROMPT = "Once upon a time";
+    private static final int TOKENS = 200;
+
+    @Test
+    @Timeout(600)
+    void anAnswerOutlivesAReplacementThatFetchesForMinutes(@TempDir Path folder) throws Exception {
+        Optional<String> whyNot = HomeNetwork.whyNot();
+        assumeTrue(whyNot.isEmpty(), () -> whyNot.orElse(""));
+        // In F32 it is large enough for a link that still carries full packets.
+        Path model = folder.resolve(MODEL);
+        List<String> quantize = Swarm.program();
+        quantize.addAll(List.of("quantize", DraftModels.bundled().toString(), model.toString(), "F32", "--allow-requantize"));
+        assertEquals(0, new ProcessBuilder(quantize).start().waitFor());
+        // The model needs two machines, and the third gets none of its bytes in advance.
+        List<String> keys = List.of(
+                "compute.memoryBytes=" + Files.size(model) * 6 / 10,
+                "compute.contextLength=256",
+                "coordinator.spares=false",
+                "coordinator.groups=never",
+                "coordinator.warmUpSeconds=0");
+        try (var house = new Household(100, keys, Path.of("target", "slow-link"))) {
+            house.desk.start("up");
+            String invitation = house.desk.await("sh1-[-\\w]+(?=\\s)");
+            house.laptop.start("join", invitation, "--no-standby");
+            house.laptop.await("page and API");
+            house.desk.command("pull", model.toString());
+            Client.Answer whole = house.desk.ask(MODEL, PROMPT, TOKENS, _ -> {});
+            assertEquals(TOKENS, whole.tokens(), whole.error());
+
+            house.box.start("join", invitation, "--no-standby");
+            house.box.await("page and API");
+            long leastBytes = Files.size(model) * 4 / 10; // The desk has no room for them.
+            house.box.choke(leastBytes * Byte.SIZE / OUTLASTED_SECONDS);
+            house.laptop.choke(200_000); // The answer is still under way when the kill has taken effect.
+            Client.Answer hurt = house.desk.ask(MODEL, PROMPT, TOKENS, piece -> {
+                if (piece == 0) {
+                    house.laptop.kill();
+                }
+            });
+
+            assertEquals("", hurt.error());
+            assertEquals(whole.text(), hurt.text());
+            double[] gaps = hurt.sortedGapsMillis();
+            assertTrue(gaps[gaps.length - 1] > 1000 * OUTLASTED_SECONDS, () -> gaps[gaps.length - 1] + " ms");
+        }
+    }
+}
