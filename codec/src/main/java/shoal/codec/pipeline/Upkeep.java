@@ -270,6 +270,11 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         return Objects.requireNonNullElse(settings.placedFor(), demand.sequences());
     }
 
+    /** The context that the planner found room for; 0 before the model is known. A node's own setting may allow less. */
+    public int plannedContext() {
+        return holdings == null ? 0 : holdings.context();
+    }
+
     @Override
     public List<UpkeepEffect> handle(UpkeepInput input, long now) {
         effects.clear();

@@ -142,12 +142,13 @@ public final class CoordinatorDriver {
                 Bounds.abridge(reason, Frame.MAX_TEXT_BYTES / 3));
     }
 
-    /** Says so if the stages hold less than the context that placements are made for; else it is empty. */
+    /** Says so if the stages' memory holds less than the context that placements are made for; else it is empty. */
     public String shortContext(Profile profile) {
         int wanted = MemoryAccount.wantedContext(
                 knownModel().contextLength(0), profile.compute().contextLength());
         int held = contextLength(profile);
-        return held >= wanted
+        int planned = machine == null ? 0 : machine.upkeep().plannedContext();
+        return held >= wanted || planned == 0 || planned >= wanted
                 ? ""
                 : String.format(
                         Locale.ROOT,
