@@ -35,7 +35,8 @@ public final class ShardLoads {
     private static final Duration LOAD_TIMEOUT = Duration.ofDays(7);
 
     private static final Duration UNLOAD_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration STAND_BY_TIMEOUT = Duration.ofSeconds(60);
+    /** The warm-up is a step that reads all weights, perhaps from a slow disk, and a step may take this long. */
+    private static final Duration STAND_BY_TIMEOUT = Duration.ofHours(1);
 
     private final Peers endpoint;
     private final CommandBus bus;
