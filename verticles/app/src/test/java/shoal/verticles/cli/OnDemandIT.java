@@ -26,6 +26,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -107,6 +109,32 @@ class OnDemandIT {
         command("attic", "rm", "bert.gguf");
         await(() -> loaded(laptop).isEmpty());
         assertFalse(command("laptop", "list").contains("bert"));
+    }
+
+    /** Commit 6bb8d284 wrote this store, without its caches, and gave this text. The store's key belongs to no machine. */
+    @Test
+    @Tag("slow")
+    void aMachineOfAnEarlierVersionKeepsItsSwarmSettingsAndModels() throws Exception {
+        Path store = directory.resolve("stores/kitchen");
+        try (var zip = new ZipInputStream(OnDemandIT.class.getResourceAsStream("/machines/6bb8d284.zip"))) {
+            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+                Path file = store.resolve(entry.getName());
+                Files.createDirectories(file.getParent());
+                Files.copy(zip, file);
+                file.toFile().setReadable(false, false);
+                file.toFile().setReadable(true, true);
+            }
+        }
+        Path files = store.resolve("models/files.json");
+        Files.writeString(files, Files.readString(files).replace("STORE", store.toString()));
+        JsonNode owner = Program.JSON.readTree(store.resolve("swarm.json")).path("owner");
+
+        var kitchen = start("kitchen", "up");
+        String ask = "{\"model\":\"http://127.0.0.1:18098/tiny.gguf\"," + STORY.formatted(4) + "}";
+        JsonNode answer = post(kitchen, "/api/generate", ask.replace(" upon a time", ""));
+        assertEquals("nfalnjnj", answer.path("response").asString());
+        assertEquals(owner, Program.JSON.readTree(store.resolve("swarm.json")).path("owner"));
+        assertEquals("2147483648", command("kitchen", "config", "get", "memory").strip());
     }
 
     @Test
