@@ -276,8 +276,14 @@ final class ModelArrivalTest {
             node.bus.listen(Addresses.FETCH_BEGUN, _ -> begun.release());
             var rest = fetch.apply(new Local.Part.Rest());
             begun.acquire();
+            // The first layer has the rows that are withheld, so it cannot have come with the rest.
+            var first = new Local.FetchFile(
+                    metainfo.piecesRoot(), metainfo.name(), List.of(), new Local.Part.Layers(new LayerRange(0, 0)));
+            node.bus.ask(Addresses.FETCH, first);
+            begun.acquire();
+            node.bus.tell(Addresses.FETCH_WITHDRAWN, first);
+            begun.acquire(); // The rest has begun again.
             Blocking.await(fetch.apply(new Local.Part.Layers(new LayerRange(1, 1))));
-            begun.acquire(2); // The layers have begun, and then the rest again.
             assertFalse(rest.isComplete());
         }
     }
