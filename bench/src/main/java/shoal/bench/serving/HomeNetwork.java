@@ -116,7 +116,7 @@ final class HomeNetwork implements AutoCloseable {
         run("tc -n %s qdisc replace dev %s root tbf rate %s", hub, space.port(), rate);
     }
 
-private static void run(String format, Object... words) throws IOException, InterruptedException {
+    private static void run(String format, Object... words) throws IOException, InterruptedException {
         String command = String.format(Locale.ROOT, format, words);
         Process process =
                 new ProcessBuilder(command.split(" ")).redirectErrorStream(true).start();

@@ -1,18 +1,17 @@
 package shoal.bench.serving;
 
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Files;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-
+import org.junit.jupiter.api.io.TempDir;
 
 /** The bundled model on a link so slow that its layers travel as long as gigabytes do in a home. */
 @Tag("slow")
@@ -32,7 +31,8 @@ class SlowLinkIT {
         // In F32 it is large enough for a link that still carries full packets.
         Path model = folder.resolve(MODEL);
         List<String> quantize = Swarm.program();
-        quantize.addAll(List.of("quantize", DraftModels.bundled().toString(), model.toString(), "F32", "--allow-requantize"));
+        quantize.addAll(
+                List.of("quantize", DraftModels.bundled().toString(), model.toString(), "F32", "--allow-requantize"));
         assertEquals(0, new ProcessBuilder(quantize).start().waitFor());
         // The model needs two machines, and the third gets none of its bytes in advance.
         List<String> keys = List.of(

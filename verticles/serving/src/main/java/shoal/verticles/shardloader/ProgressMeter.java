@@ -1,8 +1,8 @@
 package shoal.verticles.shardloader;
 
 import java.util.ArrayList;
-import java.util.List;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -91,7 +91,7 @@ final class ProgressMeter {
                 : Math.max(0, now.verifiedBytes() - first.verifiedBytes()) * 1e9 / (nanos - first.nanos());
     }
 
-/** What was told last, with the layers that are ready now; null if nothing was told yet of what they are a part of. */
+    /** What was told last, with the layers that are ready now; null if nothing was told yet of what they are a part of. */
     Command.@Nullable ShardProgress again(int layersReady) {
         Command.ShardProgress told = last;
         return told == null || isOfHeader(told.verifiedBytes(), told.size())

@@ -1,7 +1,5 @@
 package shoal.verticles.shardloader;
 
-import java.util.HashSet;
-import java.util.Set;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -11,10 +9,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -638,7 +638,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
         if (overtaken.isEmpty()) {
             return close(command);
         }
-        Future<Result.ShardDropped> done = Future.join(overtaken.stream().map(this::withdraw).toList())
+        Future<Result.ShardDropped> done = Future.join(
+                        overtaken.stream().map(this::withdraw).toList())
                 .transform(_ -> close(command))
                 .otherwise(new Result.ShardDropped(command.shardId()));
         withdrawing = Future.join(withdrawing, done).mapEmpty();
@@ -652,9 +653,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         ComingShard shard = coming.get(load);
         return Objects.requireNonNull(loading.remove(load))
-                .transform(_ -> shard == null || shard.root() == null || load.urgency().isBackground()
-                        ? Future.succeededFuture()
-                        : shard.opened.future())
+                .transform(_ ->
+                        shard == null || shard.root() == null || load.urgency().isBackground()
+                                ? Future.succeededFuture()
+                                : shard.opened.future())
                 .onComplete(_ -> withdrawn.remove(load));
     }
 

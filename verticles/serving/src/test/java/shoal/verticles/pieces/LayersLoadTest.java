@@ -250,8 +250,8 @@ class LayersLoadTest {
         try (var seeder = ScriptedSeeder.ofFirst(file.pieces().count() / 2, file, bytes)) {
             node.hint(seeder.contact());
             var all = new LayerRange(0, 7);
-            var loading =
-                    node.bus.ask(Addresses.LOAD_SHARD, new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()));
+            var loading = node.bus.ask(
+                    Addresses.LOAD_SHARD, new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);

@@ -1,6 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.codec.base.TimeLeft;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Locale;
@@ -9,6 +8,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.TimeLeft;
 import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
