@@ -38,7 +38,7 @@ final class SearchIT {
                             "(?s).*:4b [^\n]* alone +about .*:8b [^\n]* fits on \\w+ \\+ \\w+ +about .*:14b [^\n]* needs 2.1 GB more memory.*"),
                     both);
             String doctor = program.run("laptop", "doctor").said();
-            assertTrue(doctor.contains("8.0 GB of memory for them: qwen3:8b"), doctor);
+            assertTrue(doctor.contains("7.2 GB of memory for them: qwen3:8b"), doctor);
             assertEquals(
                     2,
                     program.run("laptop", "plan", Program.MODEL.toString(), "--json")
