@@ -42,6 +42,7 @@ logprobs() {
 }
 
 options=(--listen-addr 127.0.0.1 --set compute.device=cpu) # A GPU would give other bits.
+options+=(--set compute.givesWay=false) # Under Wine a machine takes the other one for its user's program.
 printf %s '{{ bos_token }}{% for m in messages %}{{ m.content }}{% endfor %}' >chat.jinja
 touch kitchen.log attic.log
 kitchen up "my models/stories.gguf" --name kitchen "${options[@]}" --no-port-mapping --chat-template chat.jinja \
