@@ -228,8 +228,8 @@ final class Fetch implements Sources.Listener {
         }
     }
 
-    /** Ends it, so that the requests that remain begin again, as urgently as they are themselves. */
-    void lostRequest() {
+    /** Ends it, so that the requests that remain begin again with a look in the store, as urgently as they are themselves. */
+    void restart() {
         giveWay(1);
     }
 

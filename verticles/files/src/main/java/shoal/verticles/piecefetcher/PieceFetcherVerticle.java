@@ -128,6 +128,14 @@ public final class PieceFetcherVerticle extends VerticleBase {
                 fetch.described(news.file());
             }
         });
+        // A file can reach the store in another way, as when it was still being hashed at the time of the request.
+        bus.listen(Addresses.FILE_SEEDED, file -> {
+            for (Hash256 hash : List.of(file.piecesRoot(), file.infoHash())) {
+                if (running.get(hash) instanceof Fetch fetch) {
+                    fetch.restart();
+                }
+            }
+        });
         bus.listen(Addresses.WEB_SEEDS, all -> webSeeds = all);
         bus.listen(Addresses.FETCH_CANCEL, root -> {
             if (running.get(root) instanceof Fetch fetch) {
@@ -177,7 +185,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
             return;
         }
         if (running.get(wanted.hash()) instanceof Fetch fetch && fetch.part().equals(wanted.part())) {
-            fetch.lostRequest();
+            fetch.restart();
         }
         answer.fail(withdrawn(wanted));
     }
