@@ -49,7 +49,7 @@ public enum Feature {
     NO_BUS(null),
     /** The sender takes {@link Frame.Computing} from stages. */
     PROGRESS(null),
-    /** The sender knows {@link StreamKind#WORK} and {@link Frame.Delivery}; it may still refuse them. */
+    /** The sender knows {@link StreamKind#WORK}, {@link Frame.Delivery} and {@link Frame.CopySlice}; it may still refuse them. */
     URGENCY(null);
 
     private final @Nullable StreamKind stream;

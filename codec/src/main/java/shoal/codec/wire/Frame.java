@@ -552,6 +552,14 @@ public sealed interface Frame {
     /** A stage has unfinished work of this pipeline, and its node is making progress. It needs {@link Feature#PROGRESS}. */
     record Computing(long pipeline, Epoch epoch) implements Frame, FromStage {}
 
+    /** The next bytes of frames that a stage sends to its spare in small parts. It needs {@link Feature#URGENCY}. */
+    record CopySlice(ByteBuffer bytes) implements Frame {
+        public static final int MAX_BYTES = 1 << 20;
+    }
+
+    /** The spare has got the next {@link CopySlice}. */
+    record SliceTaken() implements Frame {}
+
     /**
      * Asks a node with {@link Feature#TRACES} to export spans for the work that its stages have done on a sequence since the last such
      * frame. It follows the work, so that the token path carries no trace context.

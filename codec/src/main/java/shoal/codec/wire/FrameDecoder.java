@@ -363,6 +363,8 @@ public final class FrameDecoder {
                 new Frame.ExportSpans(
                         c.readLong("pipeline"), c.readLong("session"), TraceContext.read(c), readFlag(c, "decode"));
             case DOOR_TRACE -> new Frame.DoorTrace(TraceContext.read(c));
+            case COPY_SLICE -> new Frame.CopySlice(c.readSlice("bytes", c.remaining()));
+            case SLICE_TAKEN -> new Frame.SliceTaken();
             case COMPUTING -> new Frame.Computing(c.readLong("pipeline"), readEpoch(c));
             case BARRIER ->
                 new Frame.Barrier(

@@ -49,6 +49,7 @@ public final class FrameEncoder {
             case Frame.Embedded result -> result.vectors();
             case Frame.KeyValues copied -> copied.pages();
             case Frame.SnapshotPart part -> part.bytes();
+            case Frame.CopySlice slice -> slice.bytes();
             case Frame.Metadata metadata -> metadata.pieceLayer();
             case Frame.Prefix prefix -> prefix.message();
             case Frame.Prefill prefill -> prefill.message();
@@ -232,6 +233,7 @@ public final class FrameEncoder {
                 w.putByte(f.withDecode() ? 1 : 0);
             }
             case Frame.DoorTrace f -> f.parent().write(w);
+            case Frame.CopySlice _, Frame.SliceTaken _ -> {}
             case Frame.Computing f -> w.putLong(f.pipeline()).putInt(f.epoch().number());
             case Frame.Barrier f ->
                 w.putLong(f.pipeline())

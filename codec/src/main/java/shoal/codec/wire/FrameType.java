@@ -64,6 +64,8 @@ public enum FrameType {
     EXPERT_WISH(0xd1, Frame.ExpertWish.class, StreamKind.STAGE, 65 * 1024),
     EXPERT_REPORT(0xd2, Frame.ExpertReport.class, StreamKind.STAGE, 132 * 1024),
     EXPORT_SPANS(0xd3, Frame.ExportSpans.class, StreamKind.STAGE, 48),
+    COPY_SLICE(0xd4, Frame.CopySlice.class, StreamKind.STAGE, Frame.CopySlice.MAX_BYTES),
+    SLICE_TAKEN(0xd5, Frame.SliceTaken.class, StreamKind.STAGE, 0),
     COMPUTING(0xd7, Frame.Computing.class, StreamKind.STAGE, 32),
     GENERATE(
             0x40,

@@ -134,6 +134,8 @@ class FrameTest {
                 new Frame.CopyTo(5, new Epoch(3), 1, null),
                 new Frame.Barrier(5, new Epoch(3), 2, -7),
                 new Frame.Computing(5, new Epoch(3)),
+                new Frame.CopySlice(buffer(1000)),
+                new Frame.SliceTaken(),
                 new Frame.ExportSpans(5, -9, new TraceContext(-1, 2, -3, true), true),
                 new Frame.DoorTrace(new TraceContext(0, 2, 3, false)),
                 new Frame.ExpertWish(5, new Epoch(3), 2, List.of(new ExpertId(3, 700)), -7),

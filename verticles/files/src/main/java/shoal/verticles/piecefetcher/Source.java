@@ -19,7 +19,6 @@ import shoal.verticles.peer.ForeignPeer;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Lease;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Reach;
 
 /**
  * A peer or server that may have the file, with its connection state and open requests. It is used on the fetch's
@@ -155,9 +154,9 @@ final class Source {
         return peer != null && peer.is(Role.RENDEZVOUS);
     }
 
-    /** Loopback is no line to keep free, and a web server would take a request for each block ill. */
+    /** A web server would take a request for each block ill, and a torrent client answers on a clock of its own. */
     boolean isPaceable() {
-        return peer != null && !(peer.way().isDirect() && Reach.isLoopback(peer.remote()));
+        return peer != null && peer.crossesNetwork();
     }
 
     SourceClass sourceClass() {

@@ -67,6 +67,11 @@ public interface PeerConnection {
     /** How packets get to the peer at present. It may change while the connection lasts. */
     NetworkPath way();
 
+    /** Whether its packets take a line that others need too, which loopback is not. */
+    default boolean crossesNetwork() {
+        return !way().isDirect() || !Reach.isLoopback(remote());
+    }
+
     /** The host at which the peer's own machine answers; null where a relay or a known router stands between. */
     @Nullable String machineHost();
 

@@ -474,25 +474,32 @@ public final class InferenceStageVerticle extends VerticleBase {
     // -------------------------------------------------------------------------------------------- frames
 
     private void serve(FrameStream stream) {
+        var sliced = new SlicedFrames(stream, (frame, lease) -> serve(stream, frame, lease));
         stream.lendBulk().onFrame(frame -> {
-            Lease lease = stream.lease();
-            if (lease != null) {
-                lease.retain();
-            }
-            Runnable done = lease == null ? () -> {} : lease::release;
-            NodeId sender = stream.peer().id();
-            if (!(frame instanceof ToStage work)) {
-                done.run();
-                stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
-            } else if (!maySend(sender, work)) {
-                done.run();
-                stream.refuse(
-                        ErrorCode.NOT_ALLOWED,
-                        "this stage takes " + frame.type() + " from another node of its pipeline");
+            if (frame instanceof Frame.CopySlice slice) {
+                sliced.take(slice);
             } else {
-                take(work, sender, stream::refuse, done);
+                serve(stream, frame, stream.lease());
             }
         });
+    }
+
+    private void serve(FrameStream stream, Frame frame, @Nullable Lease lease) {
+        if (lease != null) {
+            lease.retain();
+        }
+        Runnable done = lease == null ? () -> {} : lease::release;
+        NodeId sender = stream.peer().id();
+        if (!(frame instanceof ToStage work)) {
+            done.run();
+            stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
+        } else if (!maySend(sender, work)) {
+            done.run();
+            stream.refuse(
+                    ErrorCode.NOT_ALLOWED, "this stage takes " + frame.type() + " from another node of its pipeline");
+        } else {
+            take(work, sender, stream::refuse, done);
+        }
     }
 
     /**

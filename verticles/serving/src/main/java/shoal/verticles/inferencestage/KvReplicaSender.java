@@ -10,7 +10,6 @@ import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 
 /**
@@ -33,7 +32,7 @@ final class KvReplicaSender {
     private final PipelineStage stage;
     private final String order;
     private @Nullable Contact target;
-    private @Nullable FrameStream stream;
+    private @Nullable ReplicaStream stream;
     private boolean busy;
 
     /** @param order in which the kernels here add numbers */
@@ -67,10 +66,9 @@ final class KvReplicaSender {
                         opened.end();
                         return;
                     }
-                    opened.onFrame(frame -> refused(opened, frame));
-                    opened.onClose(() -> closed(opened, task));
                     compute.execute(stage::copyAnew);
-                    stream = opened;
+                    stream = new ReplicaStream(
+                            vertx, opened, refusal -> refused(node, refusal), () -> closed(node, task));
                     look(task);
                 })
                 .onFailure(failure -> {
@@ -79,9 +77,8 @@ final class KvReplicaSender {
                 });
     }
 
-    private void closed(FrameStream gone, Command.ExecuteTask task) {
-        Contact node = target;
-        if (stream == gone && node != null) {
+    private void closed(Contact node, Command.ExecuteTask task) {
+        if (target == node) {
             stream = null;
             retry(node, task);
         }
@@ -95,8 +92,8 @@ final class KvReplicaSender {
         });
     }
 
-    private void refused(FrameStream from, Frame frame) {
-        if (frame instanceof Frame.Refused refusal && stream == from) {
+    private void refused(Contact node, Frame.Refused refusal) {
+        if (target == node) {
             LOG.info(
                     "{} takes no copies of layers {}: {}", target, stage.stage().range(), refusal.message());
             end();
@@ -105,7 +102,7 @@ final class KvReplicaSender {
 
     /** Sends what is new, if nothing is under way. */
     void look(Command.ExecuteTask task) {
-        FrameStream open = stream;
+        ReplicaStream open = stream;
         if (open == null || busy) {
             return;
         }
@@ -134,7 +131,7 @@ final class KvReplicaSender {
 
     /** These sessions have ended. */
     void release(long pipeline, int beforeMicroBatch, List<Long> sessions) {
-        FrameStream open = stream;
+        ReplicaStream open = stream;
         if (open != null && !sessions.isEmpty()) {
             open.send(new Frame.Release(pipeline, beforeMicroBatch, sessions));
         }
@@ -143,7 +140,7 @@ final class KvReplicaSender {
     /** The stage has no replica any more. */
     void end() {
         target = null;
-        FrameStream open = stream;
+        ReplicaStream open = stream;
         stream = null;
         if (open != null) {
             open.end();

@@ -1,0 +1,71 @@
+package shoal.verticles.inferencestage;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.swarm.PacedFrames;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.peer.FrameStream;
+
+/** The stream from a stage to its spare. Across a network it forms no queue, if the spare knows slices. One event loop. */
+final class ReplicaStream {
+    private final FrameStream stream;
+    private final @Nullable MachineDriver<PacedFrames.Input, PacedFrames.Effect> paced;
+    private Promise<Void> arrival = Promise.promise();
+
+    ReplicaStream(Vertx vertx, FrameStream stream, Consumer<Frame.Refused> refused, Runnable closed) {
+        this.stream = stream;
+        paced = stream.peer().has(Feature.URGENCY) && stream.peer().crossesNetwork()
+                ? new MachineDriver<>(
+                        vertx, new PacedFrames(MachineDriver.nowNanos()), new PacedFrames.Input.Tick(), this::carryOut)
+                : null;
+        stream.onFrame(frame -> {
+            if (frame instanceof Frame.Refused refusal) {
+                refused.accept(refusal);
+            } else if (frame instanceof Frame.SliceTaken && paced != null) {
+                paced.feed(new PacedFrames.Input.Taken());
+            }
+        });
+        stream.onClose(() -> {
+            stop();
+            closed.run();
+        });
+    }
+
+    /** The frame's bulk buffer must stay as it is until the future completes. */
+    Future<Void> send(Frame frame) {
+        if (paced == null) {
+            return stream.send(frame);
+        }
+        Future<Void> arrived = arrival.future();
+        paced.feed(new PacedFrames.Input.Queue(frame));
+        return arrived;
+    }
+
+    private void carryOut(PacedFrames.Effect effect) {
+        switch (effect) {
+            case PacedFrames.Effect.Send(Frame.CopySlice slice) -> stream.send(slice);
+            case PacedFrames.Effect.Arrived() -> {
+                Promise<Void> arrived = arrival;
+                arrival = Promise.promise();
+                arrived.tryComplete();
+            }
+        }
+    }
+
+    void end() {
+        stop();
+        stream.end();
+    }
+
+    private void stop() {
+        if (paced != null) {
+            paced.stop();
+            arrival.tryFail("the stream has ended");
+        }
+    }
+}

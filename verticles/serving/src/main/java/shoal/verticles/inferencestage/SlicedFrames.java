@@ -1,0 +1,54 @@
+package shoal.verticles.inferencestage;
+
+import java.nio.ByteBuffer;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.FrameDecoder;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Lease;
+
+/** Joins the frames that come on one stream as {@link Frame.CopySlice}s. On that stream's context. */
+final class SlicedFrames {
+    private final FrameStream stream;
+    private final BiConsumer<Frame, @Nullable Lease> handler;
+    private final FrameDecoder decoder;
+    private @Nullable Lease filling;
+
+    /** @param handler gets each frame with the memory of its bulk, as by {@link FrameStream#lendBulk} */
+    SlicedFrames(FrameStream stream, BiConsumer<Frame, @Nullable Lease> handler) {
+        this.stream = stream;
+        this.handler = handler;
+        decoder = new FrameDecoder(StreamKind.STAGE, stream.peer().protocol(), this::lend);
+        stream.onClose(this::letGo);
+    }
+
+    void take(Frame.CopySlice slice) {
+        stream.send(new Frame.SliceTaken());
+        decoder.feed(slice.bytes(), frame -> {
+            Lease lease = filling;
+            filling = null;
+            try {
+                handler.accept(frame, lease);
+            } finally {
+                if (lease != null) {
+                    lease.release();
+                }
+            }
+        });
+    }
+
+    private ByteBuffer lend(int size) {
+        Lease lease = Lease.of(size);
+        filling = lease;
+        return lease.bytes();
+    }
+
+    private void letGo() {
+        if (filling != null) {
+            filling.release();
+            filling = null;
+        }
+    }
+}
