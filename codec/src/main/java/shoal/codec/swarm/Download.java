@@ -905,6 +905,15 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
 
     private @Nullable BitSet notWhatOthersHave(Peer peer, long nowNanos) {
         peer.onTrial = false;
+        if (pace != Pace.FULL && !paceable.contains(peer.key) && peer.sourceClass != SourceClass.WEB) {
+            var paced = new BitSet();
+            peers.values().stream()
+                    .filter(other -> isPaced(other) && answers(other, nowNanos))
+                    .forEach(other -> paced.or(other.has));
+            if (!paced.isEmpty()) {
+                return paced; // This source would fill the line's queue.
+            }
+        }
         if (!isSpared(peer)) {
             return nothing;
         }
@@ -918,8 +927,8 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         boolean untried = false;
         for (Peer other : peers.values()) {
             int order = other.sourceClass.compareTo(peer.sourceClass);
-            boolean answers = other.score.mayBeAsked(nowNanos) && (other.claims.isEmpty() || !isStuck(other, nowNanos));
-            if ((order < 0 || order == 0 && peer.sparing && !other.sparing) && answers) {
+
+            if ((order < 0 || order == 0 && peer.sparing && !other.sparing) && answers(other, nowNanos)) {
                 better.or(other.has);
                 betterRate += other.score.rate(nowNanos);
                 untried |= !other.score.measured();
@@ -942,6 +951,10 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                         < (peer.sparing ? SPARING_PATIENCE_NANOS : 5 * settings.originPauseNanos)
                 ? better
                 : nothing;
+    }
+
+    private boolean answers(Peer peer, long nowNanos) {
+        return peer.score.mayBeAsked(nowNanos) && (peer.claims.isEmpty() || !isStuck(peer, nowNanos));
     }
 
     private boolean isOnTrial(Peer peer, long nowNanos) {

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.DoubleSummaryStatistics;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -24,6 +25,7 @@ class BackgroundDownloadTest {
     private static final long MILLI = 1_000_000;
 
     private final Simulation world = Simulation.of(1);
+    private final Set<PeerKey> asked = new HashSet<>();
     private double bytesPerNano = 100e6 / 8e9;
     private long oneWayNanos = MILLI / 2;
     private long lineFreeNanos;
@@ -56,7 +58,8 @@ class BackgroundDownloadTest {
         }
 
         private void carryOut(Effect effect) {
-            if (effect instanceof Effect.Request(var _, long first, int count)) {
+            if (effect instanceof Effect.Request(PeerKey source, long first, int count)) {
+                asked.add(source);
                 world.at(world.nowNanos() + oneWayNanos, () -> send(first, count));
             } else if (effect instanceof Effect.Verify(var peer, int piece)) {
                 world.at(
@@ -160,6 +163,14 @@ class BackgroundDownloadTest {
         spare.rank(Urgency.NOW, Urgency.SOON, Urgency.NOW);
         assertTrue(spare.share(2) > 0.9);
         assertEquals(0, spare.download.totals().duplicate());
+    }
+
+    @Test
+    void aTorrentClientIsAskedOnlyForWhatNoPacedPeerHas() {
+        var spare = new Downloader(Urgency.SPARE);
+        spare.machine.feed(new Input.PeerJoined(new PeerKey(2), SourceClass.PEER, Bitfield.all(1 << 16)));
+        requireShortQueue(5);
+        assertEquals(Set.of(SOURCE), asked);
     }
 
     @Test

@@ -65,6 +65,9 @@ final class Fetch implements Sources.Listener {
     /** A download that stood still and gave way leaves its file to others for so long. */
     private static final long STANDSTILL_PAUSE_MILLIS = 30_000;
 
+    /** No layer needs every tensor that a file may have. */
+    private static final double NEARLY_ALL = 0.9;
+
     /** The download has ended in favour of another part of its file, and is to be begun again. */
     static final class GaveWay extends IllegalStateException {
         private static final long serialVersionUID = 1L;
@@ -125,6 +128,7 @@ final class Fetch implements Sources.Listener {
     private boolean finishing;
     private Precedence precedence;
     private boolean mayRelay;
+    private boolean completesModel; // Whether these layers and those on the disk are nearly all of the file.
     private boolean moving;
     private long movedNanos;
     private boolean isAwaited; // Whether another part of its file waits for it.
@@ -398,8 +402,9 @@ final class Fetch implements Sources.Listener {
 
     /** Returns whether it was dropped. It is tried again later, since a direct way may be found meanwhile. */
     private boolean dropIfRelayed(Source source) {
+        boolean isWholeCopy = !mayRelay || completesModel && urgency() == Urgency.SPARE;
         boolean isBarred =
-                !mayRelay && source.peer != null && !source.peer.way().isDirect();
+                isWholeCopy && source.peer != null && !source.peer.way().isDirect();
         if (isBarred) {
             sources.drop(source, "is behind a relay, which no whole copy crosses unasked");
         }
@@ -756,6 +761,17 @@ final class Fetch implements Sources.Listener {
             }
             local = Objects.requireNonNull(local).or(step.found).and(step.now.verified());
             lastPart = step.need.isLast();
+            completesModel = part() instanceof Local.Part.Layers
+                    && step.need
+                                    .pieces()
+                                    .or(step.now.verified())
+                                    .sizeIn(here.metainfo().pieces())
+                            > NEARLY_ALL * here.metainfo().length();
+            sources.forEach(source -> {
+                if (source.isTalking()) {
+                    dropIfRelayed(source);
+                }
+            });
             if (!begun) {
                 begun = true;
                 bus.tell(Addresses.FETCH_BEGUN, new Local.FetchBegun(wanted.hash(), here.piecesRoot()));

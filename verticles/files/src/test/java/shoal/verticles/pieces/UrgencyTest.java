@@ -3,12 +3,14 @@ package shoal.verticles.pieces;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.pieces.Peer.await;
 
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.reflect.Proxy;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -159,6 +161,34 @@ class UrgencyTest {
                 model.length(),
                 await(patient.bus.ask(Addresses.FETCH, Local.FetchFile.copy(file, true)))
                         .size());
+    }
+
+    @Test
+    void aSpareOfAllLayersCrossesNoRelayUntilAnAnswerNeedsIt() {
+        var far = new Peer(
+                directory.resolve("far"),
+                "127.0.0.1",
+                Role.NODE,
+                List.of(),
+                UrgencyTest::relayed,
+                "torrent.stallSeconds=3");
+        peers.add(far);
+        await(fetch(far, layers(0, 2), Urgency.SPARE, whole));
+        var refusal =
+                assertThrows(CompletionException.class, () -> await(fetch(far, layers(3, 7), Urgency.SPARE, whole)));
+        assertTrue(refusal.getMessage().contains("no whole copy crosses"), refusal::getMessage);
+        await(fetch(far, layers(3, 7), Urgency.NOW, whole));
+    }
+
+    @Test
+    void aFetchEndsWhenItsFileIsAddedToTheStore() throws IOException {
+        var waiting = fetch(node, layers(5, 6), Urgency.NOW, half);
+        node.awaitNews(Local.FetchBegun.class, _ -> true);
+        node.store.adopt(Files.copy(directory.resolve("seeds/stories.gguf"), directory.resolve("own.gguf")));
+        node.bus.tell(
+                Addresses.FILE_STORED,
+                new Local.FileStored(model.piecesRoot(), model.infoHash().hash(), model.name(), model.length()));
+        assertEquals(Set.of(Local.Source.LOCAL), await(waiting).bytesBySource().keySet());
     }
 
     /** Every connection that it makes says that it goes through a relay. */
