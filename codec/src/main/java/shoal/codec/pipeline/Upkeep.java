@@ -788,7 +788,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                     plan.cut(),
                     plan.nodes(),
                     plan.context(),
-                    isShort(plan.context()) ? "that gives a longer context" : "that is faster");
+                    isShort(plan.context()) ? "that gives a longer context" : "that suits the machines better");
         }
     }
 

@@ -17,7 +17,7 @@ public final class Throttle {
     private static final ThreadLocal<Account> ACCOUNTS = ThreadLocal.withInitial(Account::new);
 
     private static volatile double cores = Double.POSITIVE_INFINITY;
-    /** Stands for the present stretch of time with less than a core; null outside of one. */
+    /** Stands for the present stretch of time with a limit; null outside of one. */
     private static volatile @Nullable Object stretch;
 
     /** One thread's clocks after its last rest. */
@@ -33,7 +33,7 @@ public final class Throttle {
     /** @param most above 0; infinite for no limit */
     public static synchronized void limit(double most) {
         cores = most;
-        stretch = most >= 1 ? null : stretch == null ? new Object() : stretch;
+        stretch = Double.isInfinite(most) ? null : stretch == null ? new Object() : stretch;
     }
 
     /** How many of so many threads may compute now; at least one. */
@@ -48,19 +48,32 @@ public final class Throttle {
      * @param leastBusyNanos it does not rest before it has computed so long
      */
     public static void rest(long leastBusyNanos) {
+        rest(leastBusyNanos, 1);
+    }
+
+    /** As {@link #rest}, for one of so many threads that all go on working, and share the limit. */
+    public static void restAmong(int threads) {
+        rest(0, threads);
+    }
+
+    private static void rest(long leastBusyNanos, int threads) {
         Object present = stretch;
         if (present == null) {
             return;
         }
         Account account = ACCOUNTS.get();
+        if (cores >= threads) {
+            account.stretch = null;
+            return;
+        }
         long busy = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - account.busyNanos;
         if (present.equals(account.stretch)) {
             if (busy < leastBusyNanos) {
                 return;
             }
-            for (long left = owed(account, busy);
+            for (long left = owed(account, busy * threads);
                     left > 0 && stretch != null && !Thread.currentThread().isInterrupted();
-                    left = owed(account, busy)) {
+                    left = owed(account, busy * threads)) {
                 LockSupport.parkNanos(Math.min(left, LOOK_NANOS));
             }
         }

@@ -15,6 +15,7 @@ import java.util.concurrent.Future;
 import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.cpu.Throttle;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
@@ -128,7 +129,10 @@ public final class ModelWriter {
                     for (; next < tensor.elementCount() && !idle.isEmpty(); next += CHUNK_VALUES) {
                         Chunk chunk = idle.remove();
                         long first = next;
-                        running.add(pool.submit(() -> chunk.fill(source, tensor, first)));
+                        running.add(pool.submit(() -> {
+                            Throttle.restAmong(threads);
+                            return chunk.fill(source, tensor, first);
+                        }));
                     }
                     Chunk done = await(running.remove());
                     file.write(done.encoded);

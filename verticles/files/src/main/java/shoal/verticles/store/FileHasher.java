@@ -26,6 +26,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.cpu.Throttle;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.Hash256;
@@ -222,6 +223,7 @@ public final class FileHasher {
                 int count = Math.min(share, pieces.count() - first);
                 shares.add(together.submit(() -> {
                     hashShare(source, pieces, first, count, buffers.get().clear(), layer);
+                    Throttle.restAmong(threads);
                     return first + count;
                 }));
             }

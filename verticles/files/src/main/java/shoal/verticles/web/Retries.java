@@ -8,6 +8,12 @@ import shoal.codec.base.Backoff;
 
 /** Decides whether a failed request is tried again, and waits: as long as the server asks, or with exponential backoff. */
 public final class Retries {
+    /** So long a download that is under way waits for a network that has gone. Then it fails, so that the machine may sleep. */
+    public static final Duration PATIENCE = Duration.ofDays(1);
+
+    /** How the line about that begins. */
+    public static final String WAITING = "waiting for the network: ";
+
     /** The hub counts requests in windows of five minutes. */
     private static final long MAX_WAIT_SECONDS = 310;
 
@@ -71,7 +77,7 @@ public final class Retries {
             } else if (failures == 1) {
                 sleep(backoff); // One broken connection is not worth a word.
             } else {
-                waitFor(shorter(backoff, LOOK_AGAIN), "waiting for the network: " + WebClient.reason(failure));
+                waitFor(shorter(backoff, LOOK_AGAIN), WAITING + WebClient.reason(failure));
             }
         } else if (failures >= attempts || WebClient.isUntrusted(failure)) {
             throw failure;

@@ -22,6 +22,7 @@ import shoal.codec.command.CommandException;
 import shoal.codec.member.Member;
 import shoal.codec.models.Delivery;
 import shoal.codec.models.DeliveryProgress;
+import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
@@ -68,7 +69,11 @@ final class Deliveries {
     }
 
     /** Returns when the layers have arrived, or are not worth the wait. */
-    void deliver(ModelFiles files, Survey survey, Consumer<ModelOrder.Step> listener) {
+    void deliver(String model, Survey survey, Consumer<ModelOrder.Step> listener) {
+        survey.list().find(model).map(ModelEntry::files).ifPresent(files -> deliver(files, survey, listener));
+    }
+
+    private void deliver(ModelFiles files, Survey survey, Consumer<ModelOrder.Step> listener) {
         List<ModelFiles.Share> plan = plan(files.root(), survey);
         var progress = new DeliveryProgress(plan, System.nanoTime());
         while (progress.isWorthWaiting(System.nanoTime())) {

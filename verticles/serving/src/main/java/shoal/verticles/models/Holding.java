@@ -154,11 +154,13 @@ final class Holding {
         // Once a piece has come, a lost network is no trouble to end the pull's command with.
         var waiting = new Retries.Listener() {
             @Override
-            public void note(String line) {}
+            public void note(String line) {
+                trouble = line.startsWith(Retries.WAITING) ? line : "";
+            }
 
             @Override
             public Duration patience() {
-                return ended || owedBytes == all ? Duration.ZERO : Pull.PATIENCE;
+                return ended || owedBytes == all ? Duration.ZERO : Retries.PATIENCE;
             }
         };
         try (var remote = new RemoteModel(host.environment(), files.origins(), waiting, Thread::sleep)) {
@@ -166,6 +168,7 @@ final class Holding {
                 owedBytes = left;
                 write(host, files.root(), piece, remote.read(pieces.offsetOf(piece), pieces.sizeOf(piece)));
                 left -= pieces.sizeOf(piece);
+                trouble = "";
             }
         }
         host.store().settle(files.root());

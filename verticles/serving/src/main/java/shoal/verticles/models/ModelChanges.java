@@ -95,12 +95,9 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
     }
 
     private void deliver(String name, Survey survey, ModelOrder.Pull order) {
-        survey.list()
-                .find(name)
-                .map(ModelEntry::files)
-                .ifPresent(files -> deliveries.deliver(files, survey, step -> {
-                    boolean _ = order.progress().test(step); // The layers are sent without a client too.
-                }));
+        deliveries.deliver(name, survey, step -> {
+            boolean _ = order.progress().test(step); // The layers are sent without a client too.
+        });
     }
 
     /** That of its pull while one runs, and else that of its files. */

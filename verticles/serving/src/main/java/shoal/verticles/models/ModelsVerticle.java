@@ -36,6 +36,7 @@ public final class ModelsVerticle extends VerticleBase {
     private final Host host;
     private final Pulls pulls;
     private final DiskKeeper keeper;
+    private final Deliveries deliveries;
     private final long memoryBytes;
 
     private Runnable stopListening = () -> {};
@@ -52,6 +53,7 @@ public final class ModelsVerticle extends VerticleBase {
         host = new Host(book, bus, store, new ModelDisk(store, bus, book.models(), System.getenv()), System.getenv());
         pulls = new Pulls(host, profile.api().allowedPullOrigins());
         keeper = new DiskKeeper(host, pulls);
+        deliveries = new Deliveries(host, peers);
         memoryBytes = StageHost.memoryBytes(profile.compute());
     }
 
@@ -60,7 +62,7 @@ public final class ModelsVerticle extends VerticleBase {
         return vertx.executeBlocking(
                         () -> {
                             var gossip = new ModelGossip(context, peers, book, () -> keeper.report(memoryBytes));
-                            pulls.resume(gossip);
+                            pulls.resume(gossip, deliveries);
                             return gossip;
                         },
                         false)
@@ -68,7 +70,7 @@ public final class ModelsVerticle extends VerticleBase {
     }
 
     private void listen(ModelGossip gossip) {
-        var deliveries = new Deliveries(host, peers);
+
         peers.onStream(
                 StreamKind.MODELS,
                 Frame.Delivery.class::isInstance,

@@ -12,8 +12,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.ModelName;
 import shoal.codec.models.DiskReport;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.power.SleepLock;
+import shoal.verticles.web.Retries;
 
 /** One pull's life and progress. It runs on a thread of its own, and any other may look at it. */
 final class Pull implements ResolveListener {
@@ -22,8 +25,7 @@ final class Pull implements ResolveListener {
 
     private static final Logger LOG = LoggerFactory.getLogger(Pull.class);
 
-    /** So long it waits for a network that has gone. Then it fails, so that the machine may sleep, and goes on at the next start. */
-    static final Duration PATIENCE = Duration.ofDays(1);
+    private static final long BUSY_NANOS = 500_000_000;
 
     private final Host host;
     private final Notes<Note> notes;
@@ -32,7 +34,9 @@ final class Pull implements ResolveListener {
     private volatile Note note;
     private volatile DiskReport.Pull report;
     private volatile long promisedBytes;
+    private volatile long busyNanos = System.nanoTime();
     private volatile boolean stopped;
+    private volatile boolean hasListed;
     /** Whether its server is known to be the right one. Until then a failure is told at once, since the name may be wrong. */
     private volatile boolean isUnderWay;
 
@@ -55,6 +59,7 @@ final class Pull implements ResolveListener {
             if (isFirst(gossip)) {
                 step("looking up " + report.name(), 0, 0);
                 host.book().models().put(acquisition.run());
+                hasListed = true;
             } else {
                 host.disk().discard(written());
                 forget();
@@ -107,17 +112,27 @@ final class Pull implements ResolveListener {
 
     @Override
     public void hashing(String file, long done, long total) {
-        step("hashing " + file, done, total);
+        compute("hashing " + file, done, total);
     }
 
     @Override
     public void converting(String file, long done, long total) {
-        step("converting to " + file, done, total);
+        compute("converting to " + file, done, total);
+    }
+
+    /** A machine looks at its user's other programs only while it is busy. */
+    private void compute(String status, long completed, long total) {
+        long now = System.nanoTime();
+        if (now - busyNanos >= BUSY_NANOS) {
+            busyNanos = now;
+            host.bus().tell(Addresses.BUSY, new Local.Busy());
+        }
+        step(status, completed, total);
     }
 
     @Override
     public Duration patience() {
-        return isUnderWay ? PATIENCE : Duration.ZERO;
+        return isUnderWay ? Retries.PATIENCE : Duration.ZERO;
     }
 
     /** A step with completed bytes and no total is a pause in the step before it. */
@@ -169,6 +184,10 @@ final class Pull implements ResolveListener {
 
     DiskReport.Pull report() {
         return report;
+    }
+
+    boolean hasListed() {
+        return hasListed;
     }
 
     boolean isRunning() {

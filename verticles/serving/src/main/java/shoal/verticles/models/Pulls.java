@@ -23,9 +23,17 @@ final class Pulls {
         notes = new Notes<>(host.book().models().folder().resolve("pulls.json"), Pull.Note[].class);
     }
 
-    /** Goes on with those that the last process left. */
-    synchronized void resume(ModelGossip gossip) {
-        notes.all().forEach(note -> run(note, true, gossip));
+    /** Goes on with those that the last process left. No client follows them, so each sees to its layers itself. */
+    synchronized void resume(ModelGossip gossip, Deliveries deliveries) {
+        for (Pull.Note note : notes.all()) {
+            Pull pull = run(note, true, gossip);
+            Host.startThread("model-delivery", () -> {
+                pull.awaitEnd();
+                if (pull.hasListed()) {
+                    deliveries.deliver(note.name().shown(), gossip.survey(), _ -> {});
+                }
+            });
+        }
     }
 
     /** Returns the pull of that name that runs already, or else a new one, which takes over what a failed one wrote. */

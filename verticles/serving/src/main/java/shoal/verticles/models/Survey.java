@@ -14,6 +14,7 @@ import shoal.codec.models.ModelList;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.membership.ModelBook;
+import shoal.verticles.web.Retries;
 
 /** What the members have said of their disks, in the roster's order, and what follows from it. */
 record Survey(ModelList list, List<Seen> machines) {
@@ -99,7 +100,14 @@ record Survey(ModelList list, List<Seen> machines) {
         for (Seen seen : machines) {
             String trouble =
                     seen.report.of(files.root()).map(DiskReport.Held::trouble).orElse("");
-            if (seen.isOn && !trouble.isEmpty()) {
+            if (seen.isOn && trouble.startsWith(Retries.WAITING)) {
+                return new Standing(
+                        State.PULLING,
+                        seen.member.name() + " is " + trouble,
+                        Math.max(0, size - owed),
+                        size,
+                        List.of());
+            } else if (seen.isOn && !trouble.isEmpty()) {
                 return new Standing(
                         State.FAILED, seen.member.name() + " cannot get its share: " + trouble, 0, size, List.of());
             }

@@ -56,6 +56,11 @@ public final class TransferProgress {
         return (System.nanoTime() - startNanos) / 1e9;
     }
 
+    /** Whether any transfer has been told of. */
+    public synchronized boolean hasBegun() {
+        return !samples.isEmpty();
+    }
+
     /** Shows a status on a terminal while no data arrives. */
     public synchronized void tellIfIdle(String line) {
         if (toldNanos == Long.MIN_VALUE) {

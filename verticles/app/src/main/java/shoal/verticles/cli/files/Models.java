@@ -4,6 +4,7 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +20,8 @@ import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
+import shoal.verticles.power.SleepLock;
+import shoal.verticles.web.Retries;
 
 /** Resolves model names for commands and benches, with this process' environment and with progress on standard error. */
 public final class Models {
@@ -35,7 +38,12 @@ public final class Models {
     }
 
     static Path resolve(String name, Map<String, String> environment) throws IOException {
-        try (var display = new Display()) {
+        return resolve(name, environment, Duration.ZERO);
+    }
+
+    /** @param patience how long a download that has begun waits for a network that has gone */
+    private static Path resolve(String name, Map<String, String> environment, Duration patience) throws IOException {
+        try (var display = new Display(patience)) {
             if (Links.isMeant(name)) {
                 return new MagnetModel(Links.read(name), environment, LinkAccess.usual(), display.bar)
                         .find(null, false)
@@ -43,7 +51,7 @@ public final class Models {
             }
             var resolver = new ModelResolver(environment, display);
             if (resolver.isElsewhere(name)) {
-                return WebModel.resolve(name, environment, display.bar);
+                return WebModel.resolve(name, environment, display.bar, display);
             }
             Path stored = stored(name, environment);
             return stored != null ? stored : resolver.resolve(name);
@@ -88,6 +96,15 @@ public final class Models {
         }
         try (var display = new Display()) {
             return new MagnetModel(Links.read(name), environment, access, display.bar).find(store, true);
+        }
+    }
+
+    /** As {@link #find}, for a machine that nobody may be watching: it stays awake, and waits for a network that has gone. */
+    public static FoundModel findUnattended(String name, LinkAccess access, @Nullable Path store) throws IOException {
+        try (var _ = SleepLock.take()) {
+            return Links.isMeant(name)
+                    ? find(name, System.getenv(), access, store)
+                    : new FoundModel(resolve(name, System.getenv(), Retries.PATIENCE));
         }
     }
 
@@ -140,6 +157,29 @@ public final class Models {
 
     private static final class Display implements ResolveListener, AutoCloseable {
         private final TransferProgress bar = new TransferProgress(false);
+        private final Duration patience;
+        private volatile String awaited = "";
+
+        Display() {
+            this(Duration.ZERO);
+        }
+
+        Display(Duration patience) {
+            this.patience = patience;
+        }
+
+        @Override
+        public Duration patience() {
+            return bar.hasBegun() ? patience : Duration.ZERO;
+        }
+
+        @Override
+        public void waits(String line) {
+            if (!line.equals(awaited)) {
+                awaited = line;
+                note(line);
+            }
+        }
 
         @Override
         public void note(String line) {

@@ -75,21 +75,24 @@ final class WebDownload {
     }
 
     Done run(WebClient client, Retries.Sleeper sleeper) throws IOException {
+        return run(client, sleeper, this::note);
+    }
+
+    Done run(WebClient client, Retries.Sleeper sleeper, Retries.Listener waiting) throws IOException {
         String name = DownloadName.of(address);
         try (WebPart part = WebPart.take(store, address, folder.resolve(name))) {
             if (namesModel()) {
                 requireFree(name);
             }
-            return run(client, sleeper, part);
+            return run(client, new Retries(ResumableDownload.ATTEMPTS, sleeper, waiting), part);
         }
     }
 
-    private Done run(WebClient client, Retries.Sleeper sleeper, WebPart part) throws IOException {
+    private Done run(WebClient client, Retries retries, WebPart part) throws IOException {
         var target = new PartTarget(part);
         long received;
         try {
-            received = new ResumableDownload(client, address, TIMEOUT, bytesPerSecond, target)
-                    .run(new Retries(ResumableDownload.ATTEMPTS, sleeper, this::note));
+            received = new ResumableDownload(client, address, TIMEOUT, bytesPerSecond, target).run(retries);
         } catch (PermanentFailureException | FileSystemException explained) {
             throw explained;
         } catch (IOException failure) {

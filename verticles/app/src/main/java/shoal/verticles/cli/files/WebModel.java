@@ -17,6 +17,7 @@ import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.web.FileRepair;
 import shoal.verticles.web.RemoteFile;
+import shoal.verticles.web.Retries;
 import shoal.verticles.web.WebClient;
 
 /** Turns a web address into a file. Each address has a folder below the store, and is downloaded once. */
@@ -28,7 +29,9 @@ final class WebModel {
 
     private WebModel() {}
 
-    static Path resolve(String text, Map<String, String> environment, TransferProgress progress) throws IOException {
+    static Path resolve(
+            String text, Map<String, String> environment, TransferProgress progress, Retries.Listener waiting)
+            throws IOException {
         URI address = WebAddress.parse(LinkText.clean(text));
         String key = Hash256.sha256(address.toString().getBytes(StandardCharsets.UTF_8))
                 .toHex()
@@ -50,7 +53,7 @@ final class WebModel {
             }
         }
         return new WebDownload(address, folder, folder.resolve(".shoal"), 0, progress)
-                .run(new WebClient(environment, new HubToken(environment)))
+                .run(new WebClient(environment, new HubToken(environment)), Thread::sleep, waiting)
                 .path();
     }
 

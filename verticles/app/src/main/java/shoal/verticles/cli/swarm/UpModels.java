@@ -129,7 +129,7 @@ final class UpModels {
     }
 
     private Path find(String name) throws IOException {
-        try (FoundModel model = Models.find(name, System.getenv(), access, settings.files())) {
+        try (FoundModel model = Models.findUnattended(name, access, settings.files())) {
             ModelArrival arrival = model.arrival();
             if (arrival != null) {
                 arriving.put(
