@@ -72,10 +72,14 @@ final class Home {
             if (rests) {
                 awaitRest();
             }
-            pinged(idleMillis, pings.end());
+            row("a ping, idle", idleMillis, "ms");
+            pinged("background transfers", idleMillis, pings.end());
         }
         if (rests) {
-            rates("at rest");
+            try (var pings = new Pings(house)) {
+                rates("at rest");
+                pinged("answers and KV replicas", idleMillis, pings.end());
+            }
         }
         if (kills) {
             kills();
@@ -155,17 +159,16 @@ final class Home {
         row("the link rests after another", secondsSince(begun), "s");
     }
 
-    private void pinged(double idleMillis, List<Double> millis) {
-        row("a ping, idle", idleMillis, "ms");
+    private void pinged(String beside, double idleMillis, List<Double> millis) {
         if (millis.isEmpty()) {
-            report.note("nothing travelled in the background, so no ping was sent beside it");
+            report.note("too little travelled for a ping beside " + beside);
             return;
         }
         double median = millis.get(millis.size() / 2);
-        row("a ping beside background transfers gains, median of " + millis.size(), median - idleMillis, "ms");
-        row("a ping beside background transfers gains, p95", millis.get(millis.size() * 95 / 100) - idleMillis, "ms");
+        row("a ping beside " + beside + " gains, median of " + millis.size(), median - idleMillis, "ms");
+        row("a ping beside " + beside + " gains, p95", millis.get(millis.size() * 95 / 100) - idleMillis, "ms");
         report.ratio(
-                "an idle ping and 10 ms over the median ping beside them", (idleMillis + PING_AIM_MILLIS) / median, 1);
+                "an idle ping and 10 ms over the median beside " + beside, (idleMillis + PING_AIM_MILLIS) / median, 1);
     }
 
     private void kills() throws IOException, InterruptedException {

@@ -124,6 +124,7 @@ final class Household implements AutoCloseable {
                             Client.greedy(tokens)
                                     .put("model", model)
                                     .put("prompt", prompt)
+                                    .put("keep_alive", "12h") // A slow link rests only after the usual five minutes.
                                     .put("ignore_eos", true),
                             heard);
                 }
