@@ -34,6 +34,9 @@ public final class MixturePlanner {
     private static final List<Double> RESIDENT_SHARES = List.of(0.75, 0.5, 0.25, 0.125, 0.0);
 
     private final PlacementPlanner.Question question;
+    /** Gives all options their times. A node that is not measured is timed by its parts' bytes, which each option counts differently. */
+    private final PlacementPlanner.Question timed;
+
     private final Mixture mixture;
     private final Map<NodeId, Result.Paging> paging;
 
@@ -90,6 +93,13 @@ public final class MixturePlanner {
         this.question = question;
         this.mixture = mixture;
         this.paging = paging;
+        timed = question.candidates().stream().anyMatch(PlacementPlanner.Candidate::isMeasured)
+                ? question
+                : asking(bytesWith(mixture.usedShare()), question.candidates());
+    }
+
+    private long tokenNanos(PlacementPlan plan) {
+        return PlacementPlanner.predict(timed, plan.placement()).tokenNanos();
     }
 
     /**
@@ -164,10 +174,7 @@ public final class MixturePlanner {
 
     /** The question with memory for a share of the experts. A node's limit for experts becomes a bound of its memory. */
     private PlacementPlanner.Question with(List<PlacementPlanner.Candidate> nodes, double share) {
-        List<Long> bytes = IntStream.range(0, mixture.parts().size())
-                .mapToObj(part ->
-                        question.partBytes().get(part) - Math.round((1 - share) * mixture.expertBytes(part, part)))
-                .toList();
+        List<Long> bytes = bytesWith(share);
         long all = bytes.stream().mapToLong(Long::longValue).sum() + contextBytes(0, bytes.size() - 1);
         double kept = share * mixture.experts().totalBytes();
         List<PlacementPlanner.Candidate> bounded = nodes.stream()
@@ -182,9 +189,20 @@ public final class MixturePlanner {
                     return node.withMemory(memory);
                 })
                 .toList();
+        return asking(bytes, bounded);
+    }
+
+    private List<Long> bytesWith(double shareOfExperts) {
+        return IntStream.range(0, mixture.parts().size())
+                .mapToObj(part -> question.partBytes().get(part)
+                        - Math.round((1 - shareOfExperts) * mixture.expertBytes(part, part)))
+                .toList();
+    }
+
+    private PlacementPlanner.Question asking(List<Long> bytes, List<PlacementPlanner.Candidate> nodes) {
         return new PlacementPlanner.Question(
                 bytes,
-                bounded,
+                nodes,
                 question.coordinator(),
                 question.links(),
                 question.sequences(),
@@ -224,7 +242,7 @@ public final class MixturePlanner {
                 share == 1 ? Kind.LAYERS : Kind.PAGED,
                 asked,
                 plan,
-                plan.tokenNanos() + diskNanos(absent),
+                tokenNanos(plan) + diskNanos(absent),
                 1 - (double) absent / mixture.experts().totalBytes(),
                 Map.of());
     }
@@ -259,7 +277,7 @@ public final class MixturePlanner {
         Map<NodeId, BitSet> shares = shares(holders, isAsked);
         int count = mixture.experts().expertsPerLayer();
         var covered = new BitSet();
-        double nanos = plan.tokenNanos();
+        double nanos = tokenNanos(plan);
         long farthest = 0;
         for (PlacementPlanner.Candidate holder : holders) {
             int before = covered.cardinality();
@@ -283,7 +301,7 @@ public final class MixturePlanner {
     }
 
     private long modelNanos(PlacementPlanner.Candidate node) {
-        return PlacementPlanner.nanosOf(question, node).stream()
+        return PlacementPlanner.nanosOf(timed, node).stream()
                 .mapToLong(Long::longValue)
                 .sum();
     }
