@@ -85,6 +85,18 @@ public final class Fitting {
         return Objects.requireNonNullElse(first(low), longest);
     }
 
+    /** As {@link #place}, for a model that is not loaded yet. It uses the layers on the disks, unless another plan is clearly better. */
+    public Fit placeFirst() {
+        Fit best = place();
+        if (!Moving.fetchesMuch(best)) {
+            return best;
+        }
+        Cut finest = cuts.getLast();
+        Fit stored =
+                new Fitting(List.of(new Cut(finest.parts(), finest.question().keeping())), mixtures).place();
+        return Moving.isWorthFetching(best, stored) ? best : stored;
+    }
+
     private @Nullable Fit first(int positions) {
         for (Cut cut : cuts) {
             if (attempt(cut.at(positions)) instanceof Fit fit) {

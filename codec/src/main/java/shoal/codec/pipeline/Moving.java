@@ -19,7 +19,43 @@ public final class Moving {
     /** A new plan's time must be below this share of the current one's. */
     public static final double WORTH = 0.8;
 
+    /** Less than this is fetched for any gain. */
+    private static final long NOTABLE_BYTES = 256L << 20;
+
     private Moving() {}
+
+    /**
+     * Whether a first placement should be the best plan, and not one that uses what the disks have. A pull has brought gigabytes there,
+     * and a late ping or a slightly faster node is no reason to send them again.
+     */
+    static boolean isWorthFetching(Fitting.Fit best, Fitting.Fit stored) {
+        return missingBytes(best) - missingBytes(stored) < NOTABLE_BYTES
+                || best.context() > stored.context()
+                || kind(best) != kind(stored)
+                || score(best.plan()) < WORTH * score(stored.plan());
+    }
+
+    /** Whether so much has to travel for this plan that {@link #isWorthFetching} may say no. */
+    static boolean fetchesMuch(Fitting.Fit fit) {
+        return missingBytes(fit) >= NOTABLE_BYTES;
+    }
+
+    private static long missingBytes(Fitting.Fit fit) {
+        PlacementPlanner.Question question = fit.cut().question();
+        return question.candidates().stream()
+                .mapToLong(node -> IntStream.range(0, question.partBytes().size())
+                        .filter(part -> fit.plan().placement().first(part).equals(node.id())
+                                && !node.held().contains(part))
+                        .mapToLong(question.partBytes()::get)
+                        .sum())
+                .sum();
+    }
+
+    private static MixturePlanner.Kind kind(Fitting.Fit fit) {
+        return fit.mixture() instanceof MixturePlanner.Choice choice
+                ? choice.chosen().kind()
+                : MixturePlanner.Kind.LAYERS;
+    }
 
     /**
      * Returns the plan to move to, or null if the layers stay.

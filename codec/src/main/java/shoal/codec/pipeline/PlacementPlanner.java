@@ -186,6 +186,10 @@ public final class PlacementPlanner {
             return among(candidates.stream().map(as).toList());
         }
 
+        Question keeping() {
+            return new Question(partBytes, candidates, coordinator, links, sequences, true, cuts, privacy);
+        }
+
         Question withContext(int positions) {
             return new Question(
                     partBytes, candidates, coordinator, links, sequences, keep, cuts.withPositions(positions), privacy);

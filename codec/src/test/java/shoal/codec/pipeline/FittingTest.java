@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,6 +47,34 @@ class FittingTest {
                 .map(layer -> new LayerWeights.Part(layer, LAYER_BYTES, LAYER_BYTES))
                 .toList();
         return Fitting.dense(List.of(new Fitting.Cut(parts, question))).place();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3, 1", "60, 2"})
+    void aFirstPlacementUsesThePulledLayersUnlessTheirMachineIsMuchWorse(int farMillis, int chosen) {
+        Set<Integer> all = IntStream.range(0, LAYERS.size()).boxed().collect(Collectors.toSet());
+        Set<Integer> pulled = IntStream.range(0, 14).boxed().collect(Collectors.toSet());
+        List<Long> nanos = Collections.nCopies(LAYERS.size(), 8_000_000L);
+        var question = new PlacementPlanner.Question(
+                Collections.nCopies(LAYERS.size(), LAYER_BYTES),
+                List.of(
+                        new PlacementPlanner.Candidate(id(0), 18 * LAYER_BYTES, all, null, nanos),
+                        new PlacementPlanner.Candidate(id(1), 18 * LAYER_BYTES, pulled, null, nanos),
+                        new PlacementPlanner.Candidate(id(2), 18 * LAYER_BYTES, Set.of(), null, nanos)),
+                id(0),
+                (from, to) -> from.equals(to)
+                        ? 0
+                        : from.equals(id(1)) || to.equals(id(1)) ? farMillis * 1_000_000L : LinkTimes.LOCAL_NANOS,
+                1,
+                false);
+        List<LayerWeights.Part> parts = LAYERS.stream()
+                .map(layer -> new LayerWeights.Part(layer, LAYER_BYTES, LAYER_BYTES))
+                .toList();
+        Fitting.Fit fit =
+                Fitting.dense(List.of(new Fitting.Cut(parts, question))).placeFirst();
+        assertEquals(
+                Set.of(id(0), id(chosen)),
+                fit.plan().runs().stream().map(PlacementPlan.Run::node).collect(Collectors.toSet()));
     }
 
     @ParameterizedTest

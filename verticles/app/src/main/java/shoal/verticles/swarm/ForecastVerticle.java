@@ -32,7 +32,7 @@ import shoal.verticles.peer.Peers;
 /** Answers {@link Addresses#FORECAST} by planning as the model's coordinator will, without starting one. One event loop. */
 final class ForecastVerticle extends VerticleBase {
     /** A machine that takes longer is planned without. */
-    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
     private final Peers peers;
     private final CommandBus bus;

@@ -174,7 +174,8 @@ public final class CoordinatorVerticle extends VerticleBase {
         if (task.replica()) {
             journal.keepApart();
         }
-        meeting = upkeep.start().compose(_ -> tenancy.meet());
+        long modelBytes = origin.weights() instanceof Frame.FileEntry file ? file.size() : origin.rosterBytes();
+        meeting = upkeep.start().compose(_ -> tenancy.meet(modelBytes));
         findModel();
         return Future.succeededFuture();
     }

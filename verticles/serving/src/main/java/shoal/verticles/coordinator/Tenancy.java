@@ -32,7 +32,11 @@ import shoal.verticles.peer.Peers;
 
 /** A coordinator's side of loading on demand: it reports how it is, and shares its nodes with other models and replicas. One event loop. */
 final class Tenancy {
-    private static final long MEETING_MILLIS = 500;
+    private static final long LEAST_MEETING_MILLIS = 500;
+
+    /** A placement without a late machine may send a model's bytes once more, so a large model waits longer: a second for each gigabyte. */
+    private static final long BYTES_PER_MEETING_MILLI = 1_000_000;
+
     private static final long RETIREMENT_MILLIS = 1000;
 
     /** New offers of the stages cost the prefix cache, so a change below this part of a node's memory is let be. */
@@ -75,12 +79,12 @@ final class Tenancy {
     }
 
     /** Completes when the machines are known, so that the first placement is not made with this one alone. */
-    Future<?> meet() {
+    Future<?> meet(long modelBytes) {
         return Future.join(task.machines().stream()
                         .map(id -> members.ask(id, "answers in the swarm"))
                         .toList())
                 .andThen(_ -> hasMet = true)
-                .timeout(MEETING_MILLIS, TimeUnit.MILLISECONDS)
+                .timeout(Math.max(LEAST_MEETING_MILLIS, modelBytes / BYTES_PER_MEETING_MILLI), TimeUnit.MILLISECONDS)
                 .otherwiseEmpty();
     }
 

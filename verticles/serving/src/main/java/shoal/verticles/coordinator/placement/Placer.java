@@ -168,7 +168,7 @@ public final class Placer {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         return Future.join(measureWays(all), learnDisks(model)).compose(_ -> {
             LinkTimes links = links();
-            var wish = new Wish(sequences, neededContext.getAsInt(), false, false);
+            var wish = new Wish(sequences, neededContext.getAsInt(), false, false, false);
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
                     .filter(node -> now.runsOn(node.node()) || roundTrips.knows(endpoint.nodeId(), node.node()))
@@ -213,13 +213,13 @@ public final class Placer {
         Future<?> measured = keep ? Future.succeededFuture() : Future.join(measureWays(all), learnDisks(model));
         return measured.compose(_ -> {
             Map<Set<NodeId>, Long> known = roundTrips.all();
-            var wish = new Wish(sequences, neededContext.getAsInt(), keep, explain);
+            var wish = new Wish(sequences, neededContext.getAsInt(), keep, explain, !keep && !explain);
             return vertx.executeBlocking(() -> compute(model, all, links(known, endpoint.nodeId()), wish, null), false);
         });
     }
 
     /** @param positions as {@link Coordinator#neededContext} */
-    private record Wish(int sequences, int positions, boolean keep, boolean explain) {}
+    private record Wish(int sequences, int positions, boolean keep, boolean explain, boolean isFirst) {}
 
     /** Machines on battery or in use compute only where the others cannot hold the model with as long a context. */
     private Planned compute(
@@ -270,16 +270,16 @@ public final class Placer {
         Map<NodeId, Result.Paging> paging = new HashMap<>();
         nodes.stream().filter(node -> node.paging() != null).forEach(node -> paging.put(node.node(), node.paging()));
         try {
-            Fitting.Fit fit = new Fitting(
-                            cuts,
-                            cut -> model.experts().isEmpty()
-                                    ? null
-                                    : new MixturePlanner(
-                                                    cut.question(),
-                                                    new MixturePlanner.Mixture(model.experts(), cut.parts()),
-                                                    paging)
-                                            .choose(profile.coordinator().placeBy(), trunk))
-                    .place();
+            var fitting = new Fitting(
+                    cuts,
+                    cut -> model.experts().isEmpty()
+                            ? null
+                            : new MixturePlanner(
+                                            cut.question(),
+                                            new MixturePlanner.Mixture(model.experts(), cut.parts()),
+                                            paging)
+                                    .choose(profile.coordinator().placeBy(), trunk));
+            Fitting.Fit fit = wish.isFirst() ? fitting.placeFirst() : fitting.place();
             PlacementPlanner.Question asked = fit.cut().question();
             return cut(
                     model,
