@@ -161,10 +161,7 @@ public final class Courtesy implements Machine<Courtesy.Input, Courtesy.Effect> 
             standBack(shortNanos >= SHORT_FOR ? Need.MEMORY : Need.PROCESSOR, now);
         }
         boolean isUrgent = computes || isShort && !standsBack;
-        dueNanos = now
-                + (isUrgent
-                        ? WORKING_PACE
-                        : heldBytes > 0 || standsBack || limit != NO_LIMIT ? HOLDING_PACE : RESTING_PACE);
+        dueNanos = now + (isUrgent ? WORKING_PACE : heldBytes > 0 || standsBack ? HOLDING_PACE : RESTING_PACE);
     }
 
     /** A pause counts twice, so that a build's short gaps do not hide it and bursts do not add up. */

@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -56,6 +58,24 @@ class ComputePoolTest {
             Throttle.limit(Double.POSITIVE_INFINITY);
             var all = new Phaser(3);
             pool.run(3, _ -> all.arriveAndAwaitAdvance());
+        } finally {
+            Throttle.limit(Double.POSITIVE_INFINITY);
+        }
+    }
+
+    @Test
+    void threadsThatShareALimitRestForTheirPartOfIt() {
+        ThreadMXBean clocks = ManagementFactory.getThreadMXBean();
+        try {
+            Throttle.limit(2);
+            long begun = System.nanoTime();
+            Throttle.restAmong(8);
+            for (long until = clocks.getCurrentThreadCpuTime() + 20_000_000;
+                    clocks.getCurrentThreadCpuTime() < until; ) {
+                Thread.onSpinWait();
+            }
+            Throttle.restAmong(8);
+            assertTrue(System.nanoTime() - begun >= 80_000_000, "each of eight threads has a quarter of a core");
         } finally {
             Throttle.limit(Double.POSITIVE_INFINITY);
         }

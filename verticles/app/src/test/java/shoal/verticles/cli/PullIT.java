@@ -152,6 +152,54 @@ final class PullIT {
     }
 
     @Test
+    void aPullThatARestartHasResumedBringsTheLayersToo() throws Exception {
+        byte[] model = variant(1);
+        hub.files.put("tales.gguf", model);
+        var flow = new Semaphore(0);
+        hub.fault = exchange -> {
+            String range = exchange.getRequestHeaders().getFirst("Range");
+            boolean isCut =
+                    LocalHub.isDownload(exchange) && range == null && LocalHub.beginning(exchange, model, 2 << 20);
+            if (isCut || ("bytes=" + (2 << 20) + "-").equals(range)) {
+                flow.acquire();
+                flow.release();
+            }
+            return isCut;
+        };
+        String memory = "compute.memoryBytes=5500000";
+        var desk = start("desk", "up", "--set", memory);
+        var laptop = start("laptop", "join", code(desk), "--no-standby", "--set", memory);
+        beginPull(laptop).close();
+        laptop.kill();
+        var back = start("laptop", "join", "--no-standby", "--set", memory);
+        await(() -> row(desk, NAME).path("state").asString("").equals("pulling")
+                && !names(back).isEmpty());
+        flow.release();
+        await(() -> disk(desk, NAME, "desk").path("bytes").asLong(0) > 1_000_000);
+    }
+
+    @Test
+    void upStaysAwakeAndWaitsForTheNetworkWhileItDownloads() throws Exception {
+        byte[] model = variant(1);
+        hub.files.put("tales.gguf", model);
+        LocalHub.Fault sound = hub.fault;
+        hub.fault = exchange -> {
+            if (!LocalHub.isDownload(exchange) || exchange.getRequestHeaders().containsKey("Range")) {
+                return false;
+            }
+            hub.fault = later -> LocalHub.status(later, 502, "X", "");
+            LocalHub.beginning(exchange, model, 2 << 20);
+            return true;
+        };
+        Path locks = fakeSleepLocks();
+        var desk = launch("desk", "up", NAME);
+        await(() ->
+                desk.said().contains("waiting for the network") && (!OS.LINUX.isCurrentOs() || Files.exists(locks)));
+        hub.fault = sound;
+        assertTellsAStory(desk, "default");
+    }
+
+    @Test
     void threeSmallDisksHoldOneModel() throws Exception {
         publishAsSet();
         hub.files.put("large.gguf", Files.readAllBytes(Program.MODEL.resolveSibling("stories-moe-q4_0.gguf")));
@@ -423,9 +471,15 @@ final class PullIT {
     }
 
     private Program.Running start(String name, String... words) {
+        Program.Running machine = launch(name, words);
+        url(machine);
+        return machine;
+    }
+
+    private Program.Running launch(String name, String... words) {
         program.environment("HF_HUB_CACHE", directory.resolve(name, "hub").toString());
         program.environment("HF_ASSETS_CACHE", directory.resolve(name, "assets").toString());
-        Program.Running machine = program.start(
+        return program.start(
                 name,
                 Stream.concat(
                                 Stream.of(words),
@@ -439,8 +493,6 @@ final class PullIT {
                                         "--set",
                                         "coordinator.warmUpSeconds=0"))
                         .toArray(String[]::new));
-        url(machine);
-        return machine;
     }
 
     private static String code(Program.Running owner) {
