@@ -357,7 +357,14 @@ class HouseTest {
         may("verticles.hub", "codec.wire");
         may("verticles.api.ollama", "codec.wire");
         may("verticles.launcher", "codec.gguf", "codec.member", "bridge.model.text", "bridge.model.text.jinja");
-        may("bridge.make", "bridge.library", "bridge.kernel.scalar", "bridge.model", "codec.base", "codec.gguf");
+        may(
+                "bridge.make",
+                "bridge.cpu",
+                "bridge.library",
+                "bridge.kernel.scalar",
+                "bridge.model",
+                "codec.base",
+                "codec.gguf");
 
         // The library stands on the engine alone, and its adapters on its public classes.
         may("library", "bridge.generate", "bridge.kernel", "bridge.library", "bridge.model", "bridge.model.arch");
@@ -371,6 +378,7 @@ class HouseTest {
         may("verticles.identity", "verticles.config", "codec.base", "codec.wire");
         may(
                 "verticles.store",
+                "bridge.cpu",
                 "bridge.hash",
                 "bridge.library",
                 "bridge.model",
@@ -392,7 +400,7 @@ class HouseTest {
             may("verticles." + user, "verticles.parts");
         }
         may("verticles.scrub", "codec.metainfo");
-        may("verticles.inferencestage", "codec.metainfo");
+        may("verticles.inferencestage", "codec.metainfo", "codec.swarm");
         may("verticles.driver", "codec.base");
         may("verticles.disk");
         for (String user : List.of(
@@ -702,7 +710,7 @@ class HouseTest {
         // The command line's packages, each after those it may use. Those with commands may use what the entry may.
         Set<String> belowCli = Set.copyOf(ARROWS.get("verticles.cli"));
         may("verticles.cli.common", "codec.base");
-        may("verticles.cli.files", "verticles.cli.common");
+        may("verticles.cli.files", "verticles.cli.common", "verticles.power");
         may("verticles.cli.model", "verticles.cli.common", "verticles.cli.files");
         may("verticles.cli.machine", "verticles.config", "verticles.membership", "verticles.swarm", "codec.member");
         may("verticles.cli.machine", "verticles.cli.common", "codec.base");

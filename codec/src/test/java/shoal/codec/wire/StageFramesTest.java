@@ -18,6 +18,8 @@ class StageFramesTest {
         assertEquals(
                 Stream.of(FrameType.values())
                         .filter(type -> type != FrameType.REFUSED && type.isAllowedOn(StreamKind.STAGE))
+                        // Slices only carry other frames, whose senders are checked when these are whole.
+                        .filter(type -> type != FrameType.COPY_SLICE && type != FrameType.SLICE_TAKEN)
                         .map(type -> type.name().replace("_", ""))
                         .collect(Collectors.toSet()),
                 sorted);
