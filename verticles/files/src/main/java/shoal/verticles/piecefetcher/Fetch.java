@@ -129,6 +129,7 @@ final class Fetch implements Sources.Listener {
     private Precedence precedence;
     private boolean mayRelay;
     private boolean completesModel; // Whether these layers and those on the disk are nearly all of the file.
+    private boolean isSeededHere;
     private boolean moving;
     private long movedNanos;
     private boolean isAwaited; // Whether another part of its file waits for it.
@@ -232,9 +233,17 @@ final class Fetch implements Sources.Listener {
         }
     }
 
-    /** Ends it, so that the requests that remain begin again with a look in the store, as urgently as they are themselves. */
-    void restart() {
+    /** Ends it, so that the requests that remain begin again, as urgently as they are themselves. */
+    void lostRequest() {
         giveWay(1);
+    }
+
+    /**
+     * The store has the whole file now. That may be this download's own doing, so it goes on while it advances. Otherwise its requests
+     * begin again, and find the file.
+     */
+    void seededHere() {
+        isSeededHere = true;
     }
 
     private boolean giveWay(long pauseMillis) {
@@ -368,6 +377,9 @@ final class Fetch implements Sources.Listener {
         if (moving != now - movedNanos < STANDSTILL_NANOS) {
             moving = !moving;
             changed.run();
+        }
+        if (isSeededHere && (metainfo == null ? !identifying && !deciding : !moving) && giveWay(1)) {
+            return;
         }
         if (!moving && isAwaited && urgency().isBackground() && giveWay(STANDSTILL_PAUSE_MILLIS)) {
             return;

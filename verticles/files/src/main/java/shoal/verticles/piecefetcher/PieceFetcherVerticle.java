@@ -132,7 +132,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         bus.listen(Addresses.FILE_SEEDED, file -> {
             for (Hash256 hash : List.of(file.piecesRoot(), file.infoHash())) {
                 if (running.get(hash) instanceof Fetch fetch) {
-                    fetch.restart();
+                    fetch.seededHere();
                 }
             }
         });
@@ -185,7 +185,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
             return;
         }
         if (running.get(wanted.hash()) instanceof Fetch fetch && fetch.part().equals(wanted.part())) {
-            fetch.restart();
+            fetch.lostRequest();
         }
         answer.fail(withdrawn(wanted));
     }
