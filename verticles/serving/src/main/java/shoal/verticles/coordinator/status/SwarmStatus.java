@@ -181,9 +181,12 @@ public final class SwarmStatus {
                 machine.links(),
                 new Local.Means(
                         machine.memoryBytes(),
-                        machine.loaded().stream()
-                                .mapToLong(Result.LoadedShard::memoryBytes)
-                                .sum(),
+                        // Each stage counts the context that it could have alone, and all share that room.
+                        Math.min(
+                                machine.memoryBytes(),
+                                machine.loaded().stream()
+                                        .mapToLong(Result.LoadedShard::memoryBytes)
+                                        .sum()),
                         model.get() instanceof Model known ? Placer.tokensPerSecond(known, machine) : 0,
                         machine.onBattery(),
                         machine.inUse()));
