@@ -96,6 +96,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         Set<NodeId> leaving = Set.of();
         Duration patience = PATIENCE;
 
+        /** Whether it loads only the nodes that compute nothing yet. The others have no room before answers wait. */
+        boolean prepares;
+
         /** The positions that its stages need room for. */
         int context;
 
@@ -842,14 +845,25 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                 fail(job, NO_ROOM_FOR_BOTH + ".", false);
                 return;
             }
-            job = null;
-            interrupt(serving, NO_ROOM_FOR_BOTH + ", so answers wait for the hand-over");
-            roster.leaving().forEach(holdings()::without);
-            job = new Job(false);
-            place(job, cut, nodes, context);
-        } else {
-            clear(job);
+            Way old = serving;
+            job.prepares = roster.leaving().stream().noneMatch(old::runsOn)
+                    && holdingsOf(cut, nodes).stream()
+                            .anyMatch(stage ->
+                                    !old.runsOn(stage.node()) && !holdings().holds(stage));
+            if (!job.prepares) {
+                handOver(job, old);
+                return;
+            }
         }
+        clear(job);
+    }
+
+    private void handOver(Job moving, Way old) {
+        job = null;
+        interrupt(old, NO_ROOM_FOR_BOTH + ", so answers wait for the hand-over");
+        roster.leaving().forEach(holdings()::without);
+        job = new Job(false);
+        place(job, moving.cut, moving.nodes, moving.context);
     }
 
     private void countContext(Job running, int planned) {
@@ -944,6 +958,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
         if (running.failure != null || !roster.hasAll(running.nodes)) {
             fail(running, Objects.requireNonNullElse(running.failure, "a node that was given layers is gone."), false);
+        } else if (running.prepares && serving != null) {
+            handOver(running, serving);
         } else if (running.moves) {
             tryAll(running, List.of(running.nodes));
         } else {
@@ -957,7 +973,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         Standing then = holdings().standing(running.cut).computedBy(running.nodes);
         List<Holding> stages = holdingsOf(running.cut, running.nodes);
         for (int shard = 0; shard < stages.size(); shard++) {
-            if (!running.moves || !holdings().holds(stages.get(shard))) {
+            boolean isCramped = running.prepares
+                    && serving != null
+                    && serving.runsOn(stages.get(shard).node());
+            if (!isCramped && (!running.moves || !holdings().holds(stages.get(shard)))) {
                 running.awaited.add(
                         load(stages.get(shard), shard, running.moves ? then.besides(shard) : null, Purpose.STAGE));
             }

@@ -48,6 +48,35 @@ final class GrowingSwarmTest {
         assertFalse(world.upkeep.waitsForNodes());
     }
 
+    @Test
+    void answersGoOnWhileANewcomerFetchesTheLayersOfALongerContext() {
+        var world = new UpkeepWorld(
+                1,
+                LAYERS,
+                false,
+                new Upkeep.Settings(1, false, null),
+                Privacy.NONE,
+                layers -> CutCosts.even(layers, 1, 1024));
+        Node first = world.join(2400);
+        Node second = world.join(2400);
+        world.dictated = ticket -> new UpkeepInput.Planned(
+                ticket, List.of(new LayerRange(0, 5), new LayerRange(6, 11)), List.of(first.id, second.id), 0, 256);
+        world.run(5);
+        world.answers(1);
+        assertEquals(List.of(first.id, second.id), nodes(world));
+
+        // The first node has no room for its old and its new layers at once.
+        Node third = world.join(10_000);
+        List<NodeId> wider = List.of(third.id, first.id, second.id);
+        world.dictated = ticket -> new UpkeepInput.Planned(
+                ticket, List.of(new LayerRange(0, 7), new LayerRange(8, 9), new LayerRange(10, 11)), wider, 0, 1024);
+        world.simulation.runUntil(() -> !world.serves(), Duration.ofMinutes(1));
+        assertFalse(world.serves(), "this move has a hand-over");
+        assertTrue(third.has(0), "answers wait for a download");
+        world.run(10);
+        assertEquals(wider, nodes(world));
+    }
+
     /** The newcomer is as fast, slower, or faster but far away. */
     @ParameterizedTest
     @CsvSource({"1000000, 0", "3000000, 0", "100000, 25000000"})

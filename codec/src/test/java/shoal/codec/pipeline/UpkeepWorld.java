@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -68,6 +70,10 @@ final class UpkeepWorld extends PlainSurroundings {
     int heartbeats;
     int searches;
     String waiting = "";
+
+    /** Answers in the planner's place, by the ticket. */
+    @Nullable LongFunction<UpkeepInput> dictated;
+
     private final ModelParts parts;
     private final boolean split;
     private final SimMachine<CoordinatorInput, CoordinatorEffect> driver;
@@ -179,13 +185,24 @@ final class UpkeepWorld extends PlainSurroundings {
 
     /** @param split whether each layer is a shard file; otherwise the model is cut as the planner likes */
     UpkeepWorld(long seed, int layers, boolean split, Upkeep.Settings settings, Privacy privacy) {
+        this(seed, layers, split, settings, privacy, _ -> CutCosts.NONE);
+    }
+
+    /** @param costs of the layers, as the coordinator counts them */
+    UpkeepWorld(
+            long seed,
+            int layers,
+            boolean split,
+            Upkeep.Settings settings,
+            Privacy privacy,
+            Function<List<LayerRange>, CutCosts> costs) {
         simulation = Simulation.of(seed);
         random = simulation.random("world", 0);
         this.split = split;
         List<LayerRange> ranges = IntStream.range(0, layers)
                 .mapToObj(layer -> new LayerRange(layer, layer))
                 .toList();
-        parts = new ModelParts(ranges, Collections.nCopies(layers, LAYER_BYTES), CutCosts.NONE, privacy);
+        parts = new ModelParts(ranges, Collections.nCopies(layers, LAYER_BYTES), costs.apply(ranges), privacy);
         EngineSettings engine = settings(
                 Set.of(),
                 new Scheduler.Settings(1, 64, 64, 0, Duration.ofMinutes(1)),
@@ -280,6 +297,8 @@ final class UpkeepWorld extends PlainSurroundings {
     private void carryOut(UpkeepEffect effect) {
 
         switch (effect) {
+            case UpkeepEffect.Plan plan when dictated != null -> feed(dictated.apply(plan.ticket()));
+            case UpkeepEffect.Improve wish when dictated != null -> feed(dictated.apply(wish.ticket()));
             case UpkeepEffect.Plan plan -> later(1, 20, () -> plan(plan));
             case UpkeepEffect.Improve wish -> later(1, 20, () -> improve(wish));
             case UpkeepEffect.Load load -> load(load);
