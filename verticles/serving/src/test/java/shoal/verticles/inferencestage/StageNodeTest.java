@@ -10,12 +10,15 @@ import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -41,6 +44,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.FrameType;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -54,6 +58,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Two real stages over QUIC, with a coordinator and a computing member that this test plays. */
@@ -264,6 +269,44 @@ class StageNodeTest {
                 spare.join(Epoch.FIRST.next(), new Command.Senders(null, null))
                         .copies()
                         .positions());
+    }
+
+    @Test
+    void copiesAndTheirReleaseCrossANetworkInSlices() {
+        var spare = new Node(0);
+        Stage stage = first.host.find(Hash256.ZERO, LAYERS.getFirst());
+        List<Frame> frames = List.of(
+                pages(stage, SESSION),
+                pages(stage, SESSION + 1),
+                new Frame.Release(PIPELINE, 99, List.of(SESSION + 1)));
+        var sent = new HashSet<FrameType>();
+        await(first.endpoint
+                .connect(spare.endpoint.contact())
+                .compose(peer -> peer.open(StreamKind.STAGE))
+                .compose(real -> {
+                    var stream =
+                            new ReplicaStream(first.endpoint.vertx(), acrossNetwork(real, sent), _ -> {}, () -> {});
+                    return Future.all(frames.stream().map(stream::send).toList());
+                }));
+        assertEquals(Set.of(FrameType.COPY_SLICE), sent);
+        assertEquals(
+                Map.of(SESSION, 16),
+                spare.join(Epoch.FIRST, new Command.Senders(null, first.endpoint.nodeId()))
+                        .copies()
+                        .positions());
+    }
+
+    /** Its peer says that it has every feature and is not on loopback. */
+    private static FrameStream acrossNetwork(FrameStream real, Set<FrameType> sent) {
+        ClassLoader loader = FrameStream.class.getClassLoader();
+        Object peer = Proxy.newProxyInstance(loader, new Class<?>[] {PeerConnection.class}, (_, _, _) -> true);
+        return (FrameStream) Proxy.newProxyInstance(
+                loader, new Class<?>[] {FrameStream.class}, (_, method, arguments) -> {
+                    if (method.getName().equals("send")) {
+                        sent.add(((Frame) arguments[0]).type());
+                    }
+                    return method.getName().equals("peer") ? peer : method.invoke(real, arguments);
+                });
     }
 
     @Test
