@@ -153,18 +153,15 @@ final class PullIT {
 
     @Test
     void aPullThatARestartHasResumedBringsTheLayersToo() throws Exception {
-        byte[] model = variant(1);
-        hub.files.put("tales.gguf", model);
+        publishHeldBack();
+        LocalHub.Fault heldBack = hub.fault;
         var flow = new Semaphore(0);
         hub.fault = exchange -> {
-            String range = exchange.getRequestHeaders().getFirst("Range");
-            boolean isCut =
-                    LocalHub.isDownload(exchange) && range == null && LocalHub.beginning(exchange, model, 2 << 20);
-            if (isCut || ("bytes=" + (2 << 20) + "-").equals(range)) {
+            if (("bytes=" + (2 << 20) + "-").equals(exchange.getRequestHeaders().getFirst("Range"))) {
                 flow.acquire();
                 flow.release();
             }
-            return isCut;
+            return heldBack.answer(exchange);
         };
         String memory = "compute.memoryBytes=5500000";
         var desk = start("desk", "up", "--set", memory);
@@ -230,18 +227,7 @@ final class PullIT {
 
     @Test
     void aPullIsSharedAndOutlivesItsClientAndItsProcess() throws Exception {
-        byte[] model = variant(1);
-        hub.files.put("tales.gguf", model);
-        var flow = new Semaphore(0);
-        hub.fault = exchange -> {
-            if (!LocalHub.isDownload(exchange) || exchange.getRequestHeaders().containsKey("Range")) {
-                return false;
-            }
-            LocalHub.beginning(exchange, model, 2 << 20);
-            flow.acquire();
-            exchange.getResponseBody().write(model, 2 << 20, model.length - (2 << 20));
-            return true;
-        };
+        Semaphore flow = publishHeldBack();
         Path locks = fakeSleepLocks();
         var desk = start("desk", "up", "--private");
         var laptop = start("laptop", "join", code(desk));
@@ -439,6 +425,23 @@ final class PullIT {
         assertTrue(script.toFile().setExecutable(true));
         program.environment("PATH", tools + File.pathSeparator + System.getenv("PATH"));
         return tools.resolve("systemd-inhibit.held");
+    }
+
+    /** Each download from the start stops after 2 MiB, until it gets a permit of the semaphore. */
+    private Semaphore publishHeldBack() throws IOException {
+        byte[] model = variant(1);
+        hub.files.put("tales.gguf", model);
+        var flow = new Semaphore(0);
+        hub.fault = exchange -> {
+            if (!LocalHub.isDownload(exchange) || exchange.getRequestHeaders().containsKey("Range")) {
+                return false;
+            }
+            LocalHub.beginning(exchange, model, 2 << 20);
+            flow.acquire();
+            exchange.getResponseBody().write(model, 2 << 20, model.length - (2 << 20));
+            return true;
+        };
+        return flow;
     }
 
     /** The bundled model in two parts, as the hub has all large ones. */
