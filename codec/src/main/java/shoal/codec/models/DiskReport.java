@@ -16,8 +16,9 @@ import shoal.codec.wire.Frame;
  * @param roomBytes how much more it may write
  * @param memoryBytes that it offers for layers; 0 if it computes nothing
  * @param pulls those that it runs, and those that have failed since its start
+ * @param waits for each file whose share is held up but will go on by itself, what it waits for
  */
-public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List<Pull> pulls) {
+public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List<Pull> pulls, List<Wait> waits) {
     /** Some network file systems claim exabytes. */
     public static final long MAX_ROOM_BYTES = 1L << 50;
 
@@ -54,9 +55,18 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
         }
     }
 
+    /** @param line for the user, such as "waiting for the network: …" */
+    public record Wait(Hash256 root, String line) {}
+
     public DiskReport {
         held = List.copyOf(held);
         pulls = List.copyOf(pulls);
+        waits = List.copyOf(waits);
+    }
+
+    /** Of a machine that waits for nothing. */
+    public DiskReport(long roomBytes, long memoryBytes, List<Held> held, List<Pull> pulls) {
+        this(roomBytes, memoryBytes, held, pulls, List.of());
     }
 
     public Optional<Held> of(Hash256 root) {
@@ -97,6 +107,7 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
                         .putVarint(pull.completed)
                         .putVarint(pull.total)
                         .putVarint(pull.failed ? 1 : 0));
+        Fields.putList(out, waits, wait -> out.putHash(wait.root).putText(wait.line));
         return out.toBytes();
     }
 
@@ -125,6 +136,9 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
                                 Fields.text(in),
                                 Fields.number(in),
                                 Fields.number(in),
-                                Fields.flag(in))));
+                                Fields.flag(in))),
+                in.remaining() == 0
+                        ? List.of()
+                        : Fields.list(in, () -> new Wait(in.readHash("root"), Fields.text(in))));
     }
 }

@@ -96,8 +96,10 @@ final class ModelListTest {
                 1,
                 2,
                 List.of(new DiskReport.Held(files(1).root(), Bitfield.all(9), 3, 4, 5, 6, "full")),
-                List.of(new DiskReport.Pull("a", 1, "pulling", 2, 3, true)));
+                List.of(new DiskReport.Pull("a", 1, "pulling", 2, 3, true)),
+                List.of(new DiskReport.Wait(files(1).root(), "waiting")));
         assertEquals(report, DiskReport.parse(report.toBytes()));
+        assertEquals(DiskReport.NONE, DiskReport.parse(new byte[4]), "commit 6bb8d284 sends no waits");
         damage(report.toBytes(), DiskReport::parse);
         damage(
                 with(ModelList.EMPTY, ModelEntry.of("a", 1, "b", SECRET, files(1)))

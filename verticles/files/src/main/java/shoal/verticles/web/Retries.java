@@ -11,9 +11,6 @@ public final class Retries {
     /** So long a download that is under way waits for a network that has gone. Then it fails, so that the machine may sleep. */
     public static final Duration PATIENCE = Duration.ofDays(1);
 
-    /** How the line about that begins. */
-    public static final String WAITING = "waiting for the network: ";
-
     /** The hub counts requests in windows of five minutes. */
     private static final long MAX_WAIT_SECONDS = 310;
 
@@ -77,7 +74,7 @@ public final class Retries {
             } else if (failures == 1) {
                 sleep(backoff); // One broken connection is not worth a word.
             } else {
-                waitFor(shorter(backoff, LOOK_AGAIN), WAITING + WebClient.reason(failure));
+                waitFor(shorter(backoff, LOOK_AGAIN), "waiting for the network: " + WebClient.reason(failure));
             }
         } else if (failures >= attempts || WebClient.isUntrusted(failure)) {
             throw failure;

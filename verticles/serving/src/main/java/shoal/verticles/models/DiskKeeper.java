@@ -82,7 +82,10 @@ final class DiskKeeper {
                 Math.clamp(disk.room() - promised, 0, DiskReport.MAX_ROOM_BYTES),
                 memoryBytes,
                 List.copyOf(held.values()),
-                running);
+                running,
+                holdings.values().stream()
+                        .flatMap(holding -> holding.waits().stream())
+                        .toList());
     }
 
     /** Where several names have the same weights, the shares of the newest hold. */

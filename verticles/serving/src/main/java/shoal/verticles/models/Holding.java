@@ -4,11 +4,13 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
@@ -35,6 +37,7 @@ final class Holding {
 
     private volatile long owedBytes;
     private volatile String trouble = "";
+    private volatile String awaited = "";
     private volatile boolean running;
     private volatile boolean done;
     private volatile boolean ended;
@@ -72,6 +75,12 @@ final class Holding {
         return trouble;
     }
 
+    Optional<DiskReport.Wait> waits() {
+        return Optional.of(awaited)
+                .filter(line -> !line.isEmpty())
+                .map(line -> new DiskReport.Wait(files.root(), line));
+    }
+
     boolean isRunning() {
         return running;
     }
@@ -88,6 +97,7 @@ final class Holding {
                     trouble = owedBytes > 0 ? Host.reason(failure) : "";
                     LOG.debug("{} is tried again: {}", files.weights().name(), failure.toString());
                 } finally {
+                    awaited = "";
                     running = false;
                 }
             });
@@ -155,7 +165,12 @@ final class Holding {
         var waiting = new Retries.Listener() {
             @Override
             public void note(String line) {
-                trouble = line.startsWith(Retries.WAITING) ? line : "";
+                LOG.debug("{}: {}", files.weights().name(), line);
+            }
+
+            @Override
+            public void waits(String line) {
+                awaited = line;
             }
 
             @Override
@@ -168,7 +183,7 @@ final class Holding {
                 owedBytes = left;
                 write(host, files.root(), piece, remote.read(pieces.offsetOf(piece), pieces.sizeOf(piece)));
                 left -= pieces.sizeOf(piece);
-                trouble = "";
+                awaited = "";
             }
         }
         host.store().settle(files.root());

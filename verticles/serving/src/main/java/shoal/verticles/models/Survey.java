@@ -14,7 +14,6 @@ import shoal.codec.models.ModelList;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.membership.ModelBook;
-import shoal.verticles.web.Retries;
 
 /** What the members have said of their disks, in the roster's order, and what follows from it. */
 record Survey(ModelList list, List<Seen> machines) {
@@ -100,26 +99,29 @@ record Survey(ModelList list, List<Seen> machines) {
         for (Seen seen : machines) {
             String trouble =
                     seen.report.of(files.root()).map(DiskReport.Held::trouble).orElse("");
-            if (seen.isOn && trouble.startsWith(Retries.WAITING)) {
-                return new Standing(
-                        State.PULLING,
-                        seen.member.name() + " is " + trouble,
-                        Math.max(0, size - owed),
-                        size,
-                        List.of());
-            } else if (seen.isOn && !trouble.isEmpty()) {
+            if (seen.isOn && !trouble.isEmpty()) {
                 return new Standing(
                         State.FAILED, seen.member.name() + " cannot get its share: " + trouble, 0, size, List.of());
             }
         }
         return owed > 0
-                ? new Standing(State.PULLING, "pulling the machines' shares", Math.max(0, size - owed), size, List.of())
+                ? new Standing(State.PULLING, whySharesTakeTime(files), Math.max(0, size - owed), size, List.of())
                 : new Standing(
                         State.INCOMPLETE,
                         "its files were moved or deleted, or their machine has left the swarm. Pull it again.",
                         0,
                         size,
                         List.of());
+    }
+
+    private String whySharesTakeTime(ModelFiles files) {
+        return machines.stream()
+                .filter(Seen::isOn)
+                .flatMap(seen -> seen.report.waits().stream()
+                        .filter(wait -> wait.root().equals(files.root()))
+                        .map(wait -> seen.member.name() + ": " + wait.line()))
+                .findFirst()
+                .orElse("pulling the machines' shares");
     }
 
     /** The machines that can be given a share. */
