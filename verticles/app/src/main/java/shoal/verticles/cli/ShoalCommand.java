@@ -215,10 +215,12 @@ final class ShoalCommand implements Runnable {
         var text = new StringBuilder();
         for (Group group : GROUPS) {
             var commands = new LinkedHashMap<String, CommandLine.Help>();
-            group.commands().stream()
-                    .map(Map.Entry::getKey)
-                    .filter(help.subcommands()::containsKey)
-                    .forEach(name -> commands.put(name, help.subcommands().get(name)));
+            // The help's own keys hold a command's aliases too, as in "up, serve".
+            for (Map.Entry<String, Class<?>> command : group.commands()) {
+                help.subcommands().values().stream()
+                        .filter(each -> each.commandSpec().name().equals(command.getKey()))
+                        .forEach(each -> commands.put(command.getKey(), each));
+            }
             if (!commands.isEmpty()) {
                 text.append(help.createHeading("%n" + group.title() + ":%n")).append(help.commandList(commands));
             }

@@ -28,4 +28,14 @@ class ShoalCommandTest {
                 Set.of("fetch"),
                 ShoalCommand.line(new String[] {"fetch", "it"}).getSubcommands().keySet());
     }
+
+    @Test
+    void theHelpListsEveryCommandThatIsNotHidden() {
+        String help = ShoalCommand.line(new String[] {"--help"}).getUsageMessage();
+        ShoalCommand.COMMANDS.forEach(command -> assertEquals(
+                !Objects.requireNonNull(command.getValue().getAnnotation(Command.class))
+                        .hidden(),
+                help.lines().anyMatch(line -> line.matches("  " + command.getKey() + "[, ].*")),
+                command.getKey()));
+    }
 }
