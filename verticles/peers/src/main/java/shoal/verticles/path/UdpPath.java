@@ -16,6 +16,7 @@ import java.util.PriorityQueue;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
@@ -28,6 +29,7 @@ public final class UdpPath implements AutoCloseable {
     private static final int MAX_DATAGRAM_BYTES = 65_536;
     private static final int SOCKET_BUFFER_BYTES = 8 << 20;
     private static final int MAX_SENDERS = 256;
+    private static final long NAP_NANOS = 200_000;
     /** A queue that takes so long shows that more comes than passes. */
     private static final long FULL_NANOS = 5_000_000;
 
@@ -204,6 +206,8 @@ public final class UdpPath implements AutoCloseable {
                 } else if (wait > 1_000_000) {
                     selector.select(wait / 1_000_000);
                 } else {
+                    // A selector waits a millisecond at least, and spinning would take a core.
+                    LockSupport.parkNanos(Math.min(wait, NAP_NANOS));
                     selector.selectNow();
                 }
                 for (SelectionKey key : selector.selectedKeys()) {
