@@ -42,8 +42,7 @@ public final class Program implements AutoCloseable {
             System.getProperty("shoal.jar", REPOSITORY.resolve("shoal.jar").toString()));
     public static final Path MODEL = REPOSITORY.resolve("verticles/src/main/resources/models/stories-q8_0.gguf");
 
-    private static final Set<String> COMPUTING_NOTHING =
-            Set.of("rendezvous", "coordinator", "split", "plan", "verify", "pause", "resume", "ls");
+    private static final Set<String> ROLES = Set.of("rendezvous", "coordinator", "node");
 
     /** How long any one event may take on a busy machine. */
     private static final long BOUND_SECONDS = 120;
@@ -97,16 +96,19 @@ public final class Program implements AutoCloseable {
         return launch(name, command(arguments));
     }
 
-    /** The words that start the jar with these arguments. */
+    /**
+     * The words that start the jar with these arguments, and with the JVM flags that users get. Only roles, of which the tests start
+     * hundreds for a few seconds each, run without the optimising compiler, as in {@code shoal demo}.
+     */
     static List<String> command(String... arguments) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         boolean byVectors = List.of(arguments).contains("compute.kernels=vector") || !VectorModule.computesNatively();
         command.addAll(
-                byVectors && !COMPUTING_NOTHING.contains(arguments[0])
-                        ? Relaunch.roleFlags(JAR)
-                        : Relaunch.shortLivedFlags(JAR));
-        command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true", "-cp", JAR.toString(), Relaunch.class.getName()));
+                ROLES.contains(arguments[0]) && !(byVectors && arguments[0].equals("node"))
+                        ? Relaunch.shortLivedFlags(JAR)
+                        : Relaunch.flags(JAR, arguments));
+        command.addAll(List.of("-Dshoal.relaunched=true", "-cp", JAR.toString(), Relaunch.class.getName()));
         command.addAll(List.of(arguments));
         return command;
     }
