@@ -18,14 +18,29 @@ failures() { # LOG: what each failed class logged last and threw, or else Maven'
   grep -aE '^\[ERROR\]   ' "$1" | head -n 100
 }
 
+used() { # GROUP: the clock ticks of a process group so far, with those of its children that have ended
+  cat /proc/[0-9]*/stat 2>/dev/null | awk -v group="$1" '{ sub(/.*\) /, "") } $3 == group { ticks += $12 + $13 + $14 + $15 } END { print ticks + 0 }'
+}
+
+meter() { # GROUP: reads Maven's log as it comes, and prints each test class's processor seconds, its seconds and its name
+  local seconds class before=0 now
+  sed -unE 's/.*Time elapsed: ([0-9]+)[0-9.]* s.* -- in shoal\.(.*)/\1 \2/p' | while read -r seconds class; do
+    now=$(used "$1")
+    printf '%5d %5d %s\n' $(((now - before) / 100)) "$seconds" "$class"
+    before=$now
+  done
+}
+
 # lane NAME NICENESS ARGUMENTS…: runs Maven in the background, with its output in a log of its own.
 lane() {
   local name=$1 niceness=$2
   shift 2
   set -m # The lane gets a process group, so that stop_lanes reaches the JVMs that it starts.
   (
-    began=$SECONDS verdict=passed
-    nice -n "$niceness" ${within[@]+"${within[@]}"} mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
+    set -o pipefail
+    began=$SECONDS verdict=passed group=$BASHPID
+    nice -n "$niceness" ${within[@]+"${within[@]}"} mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false "$@" 2>&1 |
+      tee "$logs/$name.log" | meter "$group" >"$logs/$name.times" || verdict=FAILED
     if grep -aq '^\[INFO\] BUILD FAILURE' "$logs/$name.log"; then verdict=FAILED; fi # --fail-never exits with 0.
     report=$(grep -aE '^\[ERROR\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
     [ $verdict = passed ] || report=$(failures "$logs/$name.log")
@@ -54,9 +69,10 @@ stop_lanes() {
   done
 }
 
-summarise() { # writes the seconds of each test class, slowest first, and names the classes that skipped a test
-  sed -nE 's/.*Time elapsed: ([0-9.]+) s.* -- in shoal\.(.*)/\1 \2/p' "$logs"/*.log | LC_ALL=C sort -rn >"$logs/times.txt"
+summarise() { # writes what each test class cost, dearest first, and names the classes that skipped a test
+  { echo '  CPU clock seconds of each class'; sort -rn "$logs"/*.times; } >"$logs/times.txt"
   sed -nE 's/.*Skipped: ([1-9][0-9]*),.* -- in shoal\.(.*)/skipped: \1 in \2/p' "$logs"/*.log
+  head -n 11 "$logs/times.txt"
   printf 'The suite %s in %d min %d s. target/suite/times.txt has the time of each class.\n' "$1" $((SECONDS / 60)) $((SECONDS % 60))
 }
 

@@ -1,0 +1,11 @@
+# Where .ci/install.sh puts the programs that .ci/run calls. They lie outside the PATH, since nvcc would slow ordinary builds down.
+# shellcheck shell=bash disable=SC2034
+
+programs=${XDG_CACHE_HOME:-$HOME/.cache}/shoal-ci
+actionlint_version=1.7.12
+ruff_version=0.17.8
+nvcc_version=13.5.37
+nvrtc_version=13.5.79
+actionlint=$programs/actionlint-$actionlint_version
+ruff=$programs/ruff-$ruff_version
+nvidia=$programs/nvcc-$nvcc_version-nvrtc-$nvrtc_version
