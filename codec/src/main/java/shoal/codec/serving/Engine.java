@@ -172,6 +172,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return requests.size();
     }
 
+    /** The status of each request that runs or waits, as drawn above. */
+    public Stream<Enum<?>> statuses() {
+        return requests.values().stream().map(row -> row.status);
+    }
+
     /**
      * @param queued the requests of which no micro-batch was sent yet
      * @param pages of the smallest stage

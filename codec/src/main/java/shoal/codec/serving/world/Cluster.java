@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -31,6 +32,7 @@ import shoal.codec.sim.Simulation;
  *
  * <ul>
  *   <li>An answer whose own machine lives ends once, and whole. Its tokens are the undisturbed ones, unless it says that it is inexact.
+ *   <li>No client gets a token of a resumable answer before the standbys have it, and no standby is dropped without need.
  *   <li>Soon after the last fault one coordinator leads, and every machine's clients are served.
  *   <li>No request, audit, stage or sequence is left over, no inexact prefix is kept as exact, and no stranger sees a token.
  *   <li>A single machine that dies, sleeps or is cut off deposes no other. With a spare at hand it holds answers up for 2 s if it dies,
@@ -49,6 +51,7 @@ public final class Cluster {
     /**
      * @param violation null if all held
      * @param story what happened, one event a line
+     * @param reached the faults that struck, the features that took effect, the requests' statuses, and the classes of the effects
      */
     public record Outcome(
             long seed,
@@ -57,7 +60,21 @@ public final class Cluster {
             int answers,
             int faults,
             int takeovers,
-            Duration virtualTime) {}
+            Duration virtualTime,
+            Set<Object> reached) {
+        /** @deprecated An outcome also tells what was reached. */
+        @Deprecated
+        public Outcome(
+                long seed,
+                @Nullable String violation,
+                List<String> story,
+                int answers,
+                int faults,
+                int takeovers,
+                Duration virtualTime) {
+            this(seed, violation, story, answers, faults, takeovers, virtualTime, Set.of());
+        }
+    }
 
     final Simulation simulation;
     final RandomGenerator random;
@@ -77,6 +94,7 @@ public final class Cluster {
     private final Map<NodeId, SimHost> byId = new HashMap<>();
     private final List<SimAnswer> answers = new ArrayList<>();
     private final List<Map.Entry<Long, String>> story = new ArrayList<>();
+    private final Set<Object> reached = new HashSet<>();
     /** Whether layers come at once, as if they had been fetched before. That spares a first load of many hours. */
     boolean isPrepared;
 
@@ -170,7 +188,7 @@ public final class Cluster {
         simulation.runFor(Duration.ofMillis(lastMillis));
         await(() -> leader() != null && allOver(), "the swarm does not serve again");
         for (SimAnswer answer : answers) {
-            answer.fetchFrom(Objects.requireNonNull(leader()).coordinator().state);
+            answer.fetchFrom(Objects.requireNonNull(leader()).coordinator().state, victim != null && !sizes.isReal());
             Violation.unless(
                     answer.door == victim || answer.longestPauseNanos <= allowedPauseNanos,
                     answer + " pauses for " + answer.longestPauseNanos / 1_000_000 + " ms, with a spare at hand");
@@ -366,6 +384,10 @@ public final class Cluster {
         return Objects.requireNonNull(byId.get(id));
     }
 
+    void reach(Object what) {
+        reached.add(what);
+    }
+
     void tell(String what) {
         story.add(Map.entry(simulation.nowNanos(), what));
     }
@@ -395,6 +417,7 @@ public final class Cluster {
                 answers.size(),
                 scenario.faults().size(),
                 leaderships - 1,
-                Duration.ofNanos(simulation.nowNanos()));
+                Duration.ofNanos(simulation.nowNanos()),
+                reached);
     }
 }

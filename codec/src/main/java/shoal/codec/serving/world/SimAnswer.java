@@ -142,17 +142,33 @@ final class SimAnswer {
         return over || process.isDead();
     }
 
-    /** A client whose machine has died may fetch its answer from the leader's journal, which must not contradict what it has. */
-    void fetchFrom(Coordinator leader) {
-        if (!over && leader.resumable(name) instanceof Journal.Answer kept) {
-            Progress progress = leader.progressOf(kept, (_, _) -> true);
-            List<Integer> told = progress.tokens().stream().map(ChosenToken::id).toList();
-            int common = Math.min(told.size(), received.size());
-            Violation.unless(
-                    told.subList(0, common).equals(received.subList(0, common)),
-                    "the journal has other tokens of " + name + " than its client");
-            door.tell("is dead, and its client finds " + told.size() + " tokens of " + name + " in the journal");
+    /** An answer with images, or whose bits may change on its way, is not always in the journal. */
+    private boolean isKeptForItsClient() {
+        return resumable && images.isEmpty() && cluster.scenario.isExact();
+    }
+
+    /**
+     * A client whose machine has died may fetch its answer from the leader's journal, which must not contradict what it has.
+     *
+     * @param isOnlyLoss whether nothing else has happened, so that the journal must have all that the client has
+     */
+    void fetchFrom(Coordinator leader, boolean isOnlyLoss) {
+        if (over) {
+            return;
         }
+        List<Integer> told = leader.resumable(name) instanceof Journal.Answer kept
+                ? leader.progressOf(kept, (_, _) -> true).tokens().stream()
+                        .map(ChosenToken::id)
+                        .toList()
+                : List.of();
+        door.tell("is dead, and its client finds " + told.size() + " tokens of " + name + " in the journal");
+        int common = Math.min(told.size(), received.size());
+        Violation.unless(
+                told.subList(0, common).equals(received.subList(0, common)),
+                "the journal has other tokens of " + name + " than its client");
+        Violation.unless(
+                common == received.size() || !isOnlyLoss || !isKeptForItsClient(),
+                "the journal lacks tokens of " + name + " that its client has");
     }
 
     @Override
@@ -212,6 +228,12 @@ final class SimAnswer {
 
     private boolean claimsTheUsualBits(Provenance provenance) {
         boolean usual = provenance.exact() && provenance.order().equals(Scenario.Host.USUAL_ORDER);
+        if (!usual) {
+            cluster.reach(
+                    cluster.scenario.has(Scenario.Trait.OTHER_ORDERS)
+                            ? Scenario.Trait.OTHER_ORDERS
+                            : Scenario.Trait.GROUPS);
+        }
         Violation.unless(
                 usual || !cluster.scenario.isExact(), "an answer counts as inexact, though all nodes compute alike");
         return usual;
@@ -225,6 +247,9 @@ final class SimAnswer {
         }
         if (last instanceof RequestEvent.Finished whole) {
             door.tell("has all of " + name);
+            if (!images.isEmpty()) {
+                cluster.reach(Scenario.Trait.IMAGES);
+            }
             Violation.unless(
                     !claimsTheUsualBits(whole.provenance()) || received.equals(expected), name + " ends too early");
         } else if (last instanceof RequestEvent.Failed failed) {
@@ -304,6 +329,11 @@ final class SimAnswer {
                 case RequestEvent.Accepted _ -> isAccepted = true;
                 case RequestEvent.Token token
                 when told < stopsAt -> {
+                    if (isKeptForItsClient() && at.coordinator().isJournalled(name, id)) {
+                        at.coordinator()
+                                .journals
+                                .requireCopies(name, told, token.token().id());
+                    }
                     tell(new Input.Token<>(number, told, token.token(), token.provenance(), token));
                     if (++told == stopsAt) {
                         at.coordinator().feed(new EngineInput.Enough(id, told));

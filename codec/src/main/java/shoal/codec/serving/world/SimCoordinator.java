@@ -52,6 +52,9 @@ final class SimCoordinator extends SimSurroundings {
     private final Map<SimHost, End> stages = new HashMap<>();
     private final Map<Long, Consumer<RequestEvent>> listeners = new HashMap<>();
 
+    /** The request that last came for each resumable answer. An earlier one has made way in the journal. */
+    private final Map<String, Long> journalled = new HashMap<>();
+
     SimCoordinator(SimHost host) {
         this.host = host;
         cluster = host.cluster;
@@ -90,7 +93,18 @@ final class SimCoordinator extends SimSurroundings {
 
     void submit(Request request, Consumer<RequestEvent> listener) {
         listeners.put(request.id(), listener);
+        if (request.resumable() instanceof Frame.JournalBegun begun) {
+            journalled.put(begun.id(), request.id());
+        }
         feed(new EngineInput.Submit(request));
+    }
+
+    boolean isJournalled(String answer, long request) {
+        return journalled.getOrDefault(answer, 0L) == request;
+    }
+
+    boolean hasListeners() {
+        return !listeners.isEmpty();
     }
 
     /** Whether no request and no audit is left. */
@@ -103,6 +117,13 @@ final class SimCoordinator extends SimSurroundings {
     }
 
     private void carryOut(CoordinatorEffect effect) {
+        cluster.reach(effect instanceof EngineEffect.Tell tell ? tell.event().getClass() : effect.getClass());
+        if (!(effect instanceof EngineEffect.Send) && state.engine() instanceof Engine engine) {
+            engine.statuses().forEach(cluster::reach);
+            if (engine.load().scheduler().acceptedTokens() > 0) {
+                cluster.reach(hasDraftModel() ? Scenario.Trait.DRAFT_MODEL : Scenario.Trait.DRAFTS);
+            }
+        }
         switch (effect) {
             case EngineEffect.Send wish -> send(wish);
             case EngineEffect.Tell(long request, RequestEvent event) -> {
@@ -131,7 +152,7 @@ final class SimCoordinator extends SimSurroundings {
             case EngineEffect.Slow(NodeId node) -> feed(new CoordinatorInput.Placement(new UpkeepInput.Slow(node)));
             case EngineEffect.Replicate(NodeId follower, Frame frame) ->
                 journals.replicate(cluster.host(follower), frame);
-            case EngineEffect.DropFollower(NodeId follower) -> journals.drop(cluster.host(follower));
+            case EngineEffect.DropFollower(NodeId follower) -> journals.giveUpOn(cluster.host(follower));
             case EngineEffect.Note(boolean _, String text) -> host.tell("notes: " + text);
             case EngineEffect other -> calls.carryOut(other);
             case CoordinatorEffect.Placement(UpkeepEffect wish) -> nodes.carryOut(wish);

@@ -46,6 +46,7 @@ final class SimFaults {
         List<SimHost> chosen = cluster.hosts.stream()
                 .filter(other -> other != host && (fault.others() >> other.number & 1) == 1)
                 .toList();
+        cluster.reach(kind);
         host.tell("suffers " + kind
                 + (kind == Scenario.Kind.PARTITION || kind == Scenario.Kind.ONE_WAY ? " " + chosen : ""));
         Runnable undo = switch (kind) {

@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.serving.CoordinatorInput;
@@ -19,6 +20,7 @@ final class SimJournals implements SimHeartbeat.Listener {
     private final SimCoordinator coordinator;
     private final Map<SimHost, End> asked = new HashMap<>();
     private final Map<SimHost, End> followers = new LinkedHashMap<>();
+    private final Map<SimHost, StandbyCopy> copies = new HashMap<>();
 
     SimJournals(SimHost host, SimCoordinator coordinator) {
         this.host = host;
@@ -50,6 +52,7 @@ final class SimJournals implements SimHeartbeat.Listener {
             followers.remove(follower);
             coordinator.feed(new EngineInput.FollowerLeft(follower.id));
         }));
+        copies.put(follower, new StandbyCopy());
         coordinator.feed(new EngineInput.FollowerCame(follower.id));
     }
 
@@ -63,8 +66,31 @@ final class SimJournals implements SimHeartbeat.Listener {
 
     void replicate(SimHost follower, Frame frame) {
         if (followers.get(follower) instanceof End stream) {
+            copyOf(follower).sent(frame);
             stream.send(_ -> follower.coordinator().journals.heard(host, frame));
         }
+    }
+
+    private StandbyCopy copyOf(SimHost follower) {
+        return Objects.requireNonNull(copies.get(follower));
+    }
+
+    /** A client is about to get this token of an answer that it may fetch elsewhere. */
+    void requireCopies(String answer, int index, int token) {
+        for (SimHost follower : followers.keySet()) {
+            if (copyOf(follower).lacks(answer, index, token)) {
+                throw new Violation("token " + index + " of " + answer + " is told before " + follower + " has it");
+            }
+        }
+    }
+
+    /** The leader finds a standby too slow. */
+    void giveUpOn(SimHost follower) {
+        Violation.unless(
+                !followers.containsKey(follower) || copyOf(follower).owesAcknowledgements(),
+                follower + " is dropped, though it has acknowledged all");
+        Violation.unless(coordinator.hasListeners(), follower + " is dropped, though no client waits for it");
+        drop(follower);
     }
 
     private void heard(SimHost leader, Frame frame) {
@@ -85,7 +111,10 @@ final class SimJournals implements SimHeartbeat.Listener {
 
     void acknowledge(SimHost leader) {
         if (asked.get(leader) instanceof End stream) {
-            stream.send(_ -> leader.coordinator().feed(new EngineInput.FollowerHeard(host.id, 1)));
+            stream.send(_ -> {
+                leader.coordinator().journals.copyOf(host).acknowledged();
+                leader.coordinator().feed(new EngineInput.FollowerHeard(host.id, 1));
+            });
         }
     }
 
@@ -95,7 +124,7 @@ final class SimJournals implements SimHeartbeat.Listener {
         }
     }
 
-    void drop(SimHost follower) {
+    private void drop(SimHost follower) {
         if (followers.remove(follower) instanceof End stream) {
             stream.close();
         }

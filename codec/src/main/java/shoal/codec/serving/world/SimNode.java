@@ -314,7 +314,11 @@ final class SimNode {
                         ? 1
                         : host.spec.order().equals(Scenario.Host.USUAL_ORDER) ? 0 : 2;
                 stage.model.take(frame, micros, out -> pass(stage, out), out -> tell(stage, out));
+                if (host.spec.older() || host.spec.stranger()) {
+                    cluster.reach(host.spec.older() ? Scenario.Trait.OLDER_PEERS : Scenario.Trait.PRIVATE_LAYERS);
+                }
                 if (tokens > 0 && cluster.scenario.has(Scenario.Trait.EXPERTS)) {
+                    cluster.reach(Scenario.Trait.EXPERTS);
                     tell(
                             stage,
                             new Frame.ExpertReport(pipeline, of, number, ExpertCounts.NONE, List.of(), 0, List.of()));

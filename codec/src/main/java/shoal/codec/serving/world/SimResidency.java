@@ -98,6 +98,7 @@ final class SimResidency {
     }
 
     private void carryOut(ResidencyEffect effect) {
+        host.cluster.reach(effect.getClass());
         switch (effect) {
             case ResidencyEffect.Exchange(NodeId with, Report report) -> exchange(host.cluster.host(with), report);
             case ResidencyEffect.Start task -> {

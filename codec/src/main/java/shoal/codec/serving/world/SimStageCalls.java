@@ -91,6 +91,9 @@ final class SimStageCalls {
                 wish.sampling(),
                 cluster.sizes.layers());
         if (right.equals(answer) || !cluster.scenario.isExact()) {
+            if (cluster.scenario.audits()) {
+                cluster.reach(Scenario.Trait.AUDITS);
+            }
             List<@Nullable SignedClaim> none =
                     Collections.nCopies(wish.pipeline().hops().size(), null);
             return new CheckOutcome.Passed(
@@ -103,6 +106,7 @@ final class SimStageCalls {
                 .filter(node -> node.spec.lies())
                 .findFirst()
                 .orElseThrow(() -> new Violation("an audit finds wrong tokens, and no node lies"));
+        cluster.reach(Scenario.Trait.HELD_AUDITS);
         host.process().after(0, () -> {
             coordinator.nodes.ban(liar);
             coordinator.feed(new EngineInput.Invalidate(liar.id, liar + " has lied"));
@@ -142,6 +146,7 @@ final class SimStageCalls {
                         done.accept(0);
                         return;
                     }
+                    cluster.reach(Scenario.Trait.PREFIXES);
                     host.tell("restores a prefix from the disks");
                     askStages(
                             prefix.engine(),

@@ -3,12 +3,31 @@ package shoal.codec.serving.world;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.residency.ResidencyEffect;
+import shoal.codec.serving.CoordinatorEffect;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.RequestEvent;
 import shoal.codec.sim.SeedSource;
 
 class ClusterSimTest {
+    /** The coordinator carries these out itself, and of the last the event counts instead. */
+    private static final Set<Class<?>> UNSEEN = Set.of(
+            EngineEffect.Proven.class,
+            EngineEffect.Trouble.class,
+            EngineEffect.Outranked.class,
+            EngineEffect.Tell.class);
+
+    /** No seed draws embeddings, damaged weights, or a machine that slows down. Unit tests have them. */
+    private static final Set<Class<?>> NOT_DRAWN =
+            Set.of(RequestEvent.Embedded.class, EngineEffect.PurgePrefixes.class, EngineEffect.Slow.class);
+
     @Test
     void aSeedTellsOneStory() {
         for (long seed = 1; seed <= 10; seed++) {
@@ -36,6 +55,30 @@ class ClusterSimTest {
     @SeedSource(value = 30, quick = 3)
     void everyPromiseHoldsAtRealSize(long seed) {
         assertHolds(Cluster.runAtRealSize(seed), " --real-size");
+    }
+
+    /** A promise holds trivially for what never happens. */
+    @Test
+    void everyFaultFeatureStatusAndEffectIsReached() throws ClassNotFoundException {
+        var unreached = new HashSet<Object>();
+        Stream.of(Scenario.Kind.class, Scenario.Trait.class, Class.forName("shoal.codec.serving.RequestState$Status"))
+                .forEach(kind -> unreached.addAll(List.of(kind.getEnumConstants())));
+        Stream.of(CoordinatorEffect.class, RequestEvent.class, ResidencyEffect.class)
+                .flatMap(ClusterSimTest::records)
+                .forEach(unreached::add);
+        unreached.removeAll(UNSEEN);
+        unreached.removeAll(NOT_DRAWN);
+        unreached.removeIf(each -> each.toString().equals("DONE")); // Such a request has left the engine's table.
+        for (long seed = 1; seed <= 300 && !unreached.isEmpty(); seed++) {
+            unreached.removeAll(Cluster.run(seed).reached());
+        }
+        assertEquals(Set.of(), unreached);
+    }
+
+    private static Stream<Class<?>> records(Class<?> family) {
+        return family.isSealed()
+                ? Stream.of(family.getPermittedSubclasses()).flatMap(ClusterSimTest::records)
+                : Stream.of(family);
     }
 
     private static void assertHolds(long seed) {
