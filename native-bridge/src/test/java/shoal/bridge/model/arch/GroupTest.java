@@ -377,32 +377,45 @@ class GroupTest {
                 }));
     }
 
+    /** A short prompt has each kind of message that a family sends. */
     @TestFactory
     Stream<DynamicTest> aHelperMayDieAtEveryMessage() {
         return (FULL ? tiny().stream().map(Recipe::name) : Stream.of("llama-tiny", "qwen35moe-tiny"))
-                .map(name -> DynamicTest.dynamicTest(name, () -> {
-                    try (ModelFile file = random(Recipe.of(name), FileType.Q8_0);
-                            var chain = new Chain(file, settings())) {
-                        Function<Chain, List<float[]>> work = each -> {
-                            List<SequenceMemory> one = each.open();
-                            return List.of(
-                                    each.run(Batch.Wanted.LAST, new Chain.Part(one, 0, tokens(96, 1))),
-                                    each.run(Batch.Wanted.LAST, new Chain.Part(one, 96, tokens(1, 2))));
-                        };
-                        List<float[]> alone = work.apply(chain);
-                        boolean died = true;
-                        for (int message = 0; died; message++) {
-                            try (var group = new Group(file, chain.last(), settings(), Deal.even(3))) {
-                                QueueMesh victim = group.meshes.get(1 + message % 2);
-                                victim.dieAt(message);
-                                assertSame(alone, work.apply(chain), "death at message " + message);
-                                died = group.losses > 0;
-                                assertEquals(died, !group.leader.isLinked(1));
-                                assertTrue(died || message >= victim.sent() && message > 20, "it ended at " + message);
-                            }
-                        }
-                    }
-                }));
+                .map(name -> DynamicTest.dynamicTest(name, () -> killAtEveryMessage(name, 3)));
+    }
+
+    /** A prompt of 96 tokens is cut in two halves, whose messages overlap. Recurrent layers carry a state from one to the other. */
+    @TestFactory
+    Stream<DynamicTest> aHelperMayDieBetweenTheHalvesOfAPrompt() {
+        return Stream.of("llama-tiny", "qwen35moe-tiny", "nemotron_h-tiny")
+                .limit(FULL ? 3 : 1)
+                .map(name -> DynamicTest.dynamicTest(name, () -> killAtEveryMessage(name, 96)));
+    }
+
+    private void killAtEveryMessage(String recipe, int promptTokens) throws IOException {
+        try (ModelFile file = random(Recipe.of(recipe), FileType.Q8_0);
+                var chain = new Chain(file, settings())) {
+            Function<Chain, List<float[]>> work = each -> {
+                List<SequenceMemory> one = each.open();
+                List<float[]> logits = List.of(
+                        each.run(Batch.Wanted.LAST, new Chain.Part(one, 0, tokens(promptTokens, 1))),
+                        each.run(Batch.Wanted.LAST, new Chain.Part(one, promptTokens, tokens(1, 2))));
+                one.forEach(SequenceMemory::close);
+                return logits;
+            };
+            List<float[]> alone = work.apply(chain);
+            boolean died = true;
+            for (int message = 0; died; message++) {
+                try (var group = new Group(file, chain.last(), settings(), Deal.even(3))) {
+                    QueueMesh victim = group.meshes.get(1 + message % 2);
+                    victim.dieAt(message);
+                    assertSame(alone, work.apply(chain), "death at message " + message);
+                    died = group.losses > 0;
+                    assertEquals(died, !group.leader.isLinked(1));
+                    assertTrue(died || message >= victim.sent() && message > 20, "it ended at " + message);
+                }
+            }
+        }
     }
 
     @Test

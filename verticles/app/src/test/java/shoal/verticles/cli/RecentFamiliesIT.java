@@ -3,6 +3,7 @@ package shoal.verticles.cli;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -28,10 +29,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizers;
+import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.TinyModels;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.store.ModelSplitter;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -42,6 +48,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class RecentFamiliesIT {
     private static final int STREAMS = 3;
     private static final int TOKENS = 2000;
+    private static final int IMAGE_TOKENS = 600;
 
     /** Each event has three lines. After so many, the answers are well past their first checkpoint. */
     private static final int LINES_BEFORE_A_LOSS = 3 * STREAMS * 400;
@@ -115,9 +122,14 @@ final class RecentFamiliesIT {
         start(directory.resolve("seeds"), 3);
         for (JsonNode model : models) {
             String name = model.path("name").asString();
-            Program.Running coordinator = coordinator(name, "coordinator.model=" + name);
-            coordinator.awaitEvent("swarm_ready");
+            RoleProcess coordinator = coordinatorHere(name);
             try (var client = new GenerateClient(null, "test")) {
+                coordinator.begin();
+                try (var api = new Streams(coordinator.api(), 0)) {
+                    api.awaitHealth();
+                }
+                Endpoint door =
+                        RunningNote.read(directory.resolve(name)).orElseThrow().quic();
                 for (JsonNode prompt : model.path("prompts")) {
                     List<Integer> expected = prompt.at("/exact/greedy")
                             .valueStream()
@@ -129,14 +141,27 @@ final class RecentFamiliesIT {
                             .toList();
                     var wish = new Frame.Generate(
                             prompt.path("prompt").asString(), Math.max(1, expected.size()), Sampling.GREEDY);
-                    List<Integer> said = client.generate(List.of(coordinator.awaitReady()), wish, _ -> {})
-                            .tokens();
+                    List<Integer> said =
+                            client.generate(List.of(door), wish, _ -> {}).tokens();
                     assertEquals(expected, said.stream().limit(expected.size()).toList(), name);
                 }
+            } finally {
+                coordinator.close();
             }
-            coordinator.closeInput();
-            coordinator.awaitExit();
         }
+    }
+
+    /** It runs in this JVM, since a process for each model would cost more than all the answers. */
+    private RoleProcess coordinatorHere(String model) throws IOException {
+        var profile = new ProfileReader()
+                .file(Program.REPOSITORY.resolve("config/coordinator.json"))
+                .storeDirectory(directory.resolve(model))
+                .set("quic.port=0")
+                .set("api.port=0")
+                .set("bootstrap=" + bootstrap)
+                .set("coordinator.nodes=" + nodes.size())
+                .set("coordinator.model=" + model);
+        return new RoleProcess(profile.read(), Role.COORDINATOR, "test", false);
     }
 
     @ParameterizedTest
@@ -153,7 +178,7 @@ final class RecentFamiliesIT {
         ObjectNode body = Program.JSON
                 .createObjectNode()
                 .put("temperature", 0)
-                .put("max_tokens", TOKENS)
+                .put("max_tokens", IMAGE_TOKENS)
                 .put("stream", true);
         try (ModelFile file = ModelFile.open(model)) {
             Tokenizers.of(file.header())

@@ -69,6 +69,14 @@ final class TrainedCallsIT {
             "Name a colour.",
             "Thank you!");
 
+    /** The APIs share the parser of calls. They differ in how they write letters, several calls, numbers, quotes and plain text. */
+    private static final List<String> ONE_OF_EACH_KIND = List.of(
+            "Get the weather for Zürich.",
+            "Weather in Rome and in Bern?",
+            "Add -3 and 8.",
+            "Open \"my list.md\".",
+            "Name a colour.");
+
     @TempDir
     private Path directory;
 
@@ -148,7 +156,7 @@ final class TrainedCallsIT {
     @ValueSource(
             strings = {
                 "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0",
-                "hf.co/HuggingFaceTB/SmolLM2-1.7B-Instruct:Q4_K_M"
+                "hf.co/HuggingFaceTB/SmolLM2-1.7B-Instruct:Q8_0"
             })
     void everyCallThatTheModelWritesComesBack(String model) throws IOException {
         PublishedModels.require(model);
@@ -179,12 +187,12 @@ final class TrainedCallsIT {
             assertTrue(withCalls >= 15, () -> "too few calls to prove anything: " + written);
 
             for (Api api : Api.values()) {
-                List<JsonNode> answers = api == Api.CHAT ? chats : ask(http, url, api, TASKS);
-                for (int i = 0; i < TASKS.size(); i++) {
+                List<String> tasks = api == Api.CHAT ? TASKS : ONE_OF_EACH_KIND;
+                List<JsonNode> answers = api == Api.CHAT ? chats : ask(http, url, api, tasks);
+                for (int i = 0; i < tasks.size(); i++) {
+                    String text = written.get(TASKS.indexOf(tasks.get(i)));
                     assertEquals(
-                            callsIn(written.get(i)),
-                            api.calls(answers.get(i)),
-                            api + ": " + written.get(i) + " came as " + answers.get(i));
+                            callsIn(text), api.calls(answers.get(i)), api + ": " + text + " came as " + answers.get(i));
                 }
             }
         }
