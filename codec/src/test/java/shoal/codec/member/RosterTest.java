@@ -7,12 +7,21 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
@@ -204,5 +213,106 @@ final class RosterTest {
         raised[1 + Long.BYTES + Hash256.SIZE_BYTES]++; // This is the right.
         assertThrows(MalformedException.class, () -> Membership.verify(ByteBuffer.wrap(raised), OWNER.id(), id(1)));
         assertThrows(MalformedException.class, () -> Membership.open(FOUNDED.sign(OWNER), OWNER.id()));
+    }
+
+    @Test
+    void aRemovalLeavesOtherInvitationsOpen() {
+        join(invite(Right.ASK, 2), 1, false, NOW);
+        ByteBuffer other = invite(Right.ASK, 1);
+        ledger = ledger.withdrawUsedBy(id(1));
+        join(other, 2, false, NOW);
+        assertRefused("it was for one machine.", other, 3, NOW);
+    }
+
+    @Test
+    void anOwnersClockMayBeTenMinutesBehindItsInvitation() {
+        ByteBuffer ticket = invite(Right.ASK, 1);
+        assertRefused("before the invitation was made", ticket, 1, NOW - 601);
+        join(ticket, 1, false, NOW - 600);
+    }
+
+    @Test
+    void aLedgerForgetsInvitationsAMonthAfterTheirEndAndTheOldestWhenItIsFull() {
+        invite(Right.ASK, 1);
+        long month = Duration.ofDays(30).toSeconds();
+        assertEquals(
+                2, ledger.issue(invitationAt(NOW + 60 + month), OWNER).entries().size());
+        assertEquals(
+                1, ledger.issue(invitationAt(NOW + 61 + month), OWNER).entries().size());
+
+        var entries = new ArrayList<>(
+                Collections.nCopies(Ledger.MAX_ENTRIES - 1, ledger.entries().getFirst()));
+        Ledger full = new Ledger(entries).issue(invitationAt(NOW - 1), OWNER);
+        assertEquals(Ledger.MAX_ENTRIES, full.entries().size());
+        assertEquals(
+                List.of(NOW, NOW + 1),
+                full.issue(invitationAt(NOW + 1), OWNER).entries().stream()
+                        .map(entry -> entry.invitation().issuedAt())
+                        .distinct()
+                        .toList());
+    }
+
+    private static Invitation invitationAt(long seconds) {
+        return new Invitation(Hash256.ZERO, Right.ASK, seconds, seconds + 60, 1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "COMPUTE, true, 1, COORDINATE, false",
+        "COMPUTE, true, 7, COORDINATE, false",
+        "COMPUTE, true, 8, COORDINATE, true",
+        "COMPUTE, true, 0, COMPUTE, false",
+        "COMPUTE, false, 8, COMPUTE, false",
+        "ASK, true, 8, ASK, false"
+    })
+    void aMemberTakesOverWithoutTheWholeModelIfItsUserAndItsInvitationAllowIt(
+            Right invited, boolean mayCoordinate, long room, Right right, boolean standsBy) {
+        ByteBuffer ticket = ByteBuffer.allocate(InvitationCode.TICKET_BYTES);
+        Member member = ledger.issue(
+                        new Invitation(Hash256.sha256(ticket.duplicate()), invited, NOW, NOW, 1, mayCoordinate), OWNER)
+                .redeem(new Frame.Redeem(ticket, "attic", room, false, List.of()), id(1), false, roster, NOW, 1)
+                .roster()
+                .members()
+                .getLast();
+        assertEquals(List.of(right, standsBy), List.of(member.right(), member.canStandBy()));
+    }
+
+    @Test
+    void aMemberIsFoundByItsNameOrByFourDigitsOfItsId() {
+        join(invite(Right.COMPUTE, 1), 1, false, NOW);
+        join(invite(Right.ASK, 1), 2, false, NOW);
+        String digits = id(1).toHex().substring(0, 4).toUpperCase(Locale.ROOT);
+        assertEquals(List.of(roster.members().get(1)), roster.named(digits));
+        assertEquals(List.of(), roster.named(digits.substring(0, 3)));
+        MachineNames names = MachineNames.of(roster);
+        assertEquals("attic-2", names.of(id(2)));
+        assertEquals(
+                "Switch on kitchen or attic, or let another machine join (shoal invite).",
+                names.remedy(Set.of(), Set.of()));
+    }
+
+    @Test
+    void removalsAreSignedAndCountAgainstASwarmsAdmissions() {
+        Set<Long> removed = LongStream.range(1, Roster.MAX_SERIALS).boxed().collect(Collectors.toSet());
+        var worn = new Roster(2, CHARTER, FOUNDED.members(), removed);
+        assertEquals(worn, Roster.open(worn.sign(OWNER), OWNER.id()));
+        assertTrue(worn.isFull());
+        removed.remove(1L);
+        assertFalse(new Roster(2, CHARTER, FOUNDED.members(), removed).isFull());
+        assertFalse(worn.supersedes(worn));
+    }
+
+    @Test
+    void whatNoTerminalOrFrameCouldTakeIsRefused() {
+        String escape = "a\u001b[2J";
+        List<String> models = List.of("m.gguf");
+        String tooLong = "x".repeat(Math.max(Frame.MAX_TEXT_BYTES, Charter.MAX_SETTINGS_BYTES) + 1);
+        List<Executable> makers = List.of(
+                () -> new Member(1, id(1), escape, Right.ASK, false, false, List.of()),
+                () -> new Charter(escape, "shoal", false, List.of(), List.of(), models, 0),
+                () -> new Charter("a", "shoal", false, List.of(), List.of(), List.of(tooLong), 0),
+                () -> new Charter(
+                        "a", "shoal", false, List.of(), List.of(), models, 0, Map.of(), Map.of("k", tooLong)));
+        makers.forEach(maker -> assertThrows(IllegalArgumentException.class, maker));
     }
 }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.URI;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -119,5 +120,95 @@ final class ModelListTest {
                 }
             }
         }
+    }
+
+    @Test
+    void everyFieldOfAnEntrySurvivesTheWire() {
+        for (int number : new int[] {1, 2}) {
+            ModelEntry entry = ModelEntry.of("a", 7, "b", SECRET, files(number));
+            for (ModelEntry each : List.of(entry, entry.withoutSources(), entry.withoutTexts())) {
+                assertEquals(
+                        List.of(each),
+                        ModelList.parse(new ModelList(List.of(each)).toBytes()).entries());
+            }
+        }
+    }
+
+    @Test
+    void whatAMachineAddsToAnEntryWinsOverTheEntry() {
+        ModelEntry entry = ModelEntry.of("a", 7, "b", ModelPreset.NONE, files(2));
+        for (ModelEntry revised :
+                List.of(entry.withFiles(files(1)), entry.withPreset(SECRET), entry.withoutSources())) {
+            assertEquals(1, revised.revision());
+            assertEquals(List.of(revised), new ModelList(List.of(revised, entry)).entries());
+        }
+        assertEquals(entry, entry.withPreset(entry.preset()));
+    }
+
+    @Test
+    void theOwnersTextsWinOverAMembersLaterCopyWithoutThem() {
+        ModelEntry whole = ModelEntry.of("a", 7, "b", SECRET, files(1));
+        ModelEntry withheld = whole.withoutTexts().withoutSources();
+        assertTrue(withheld.withheld() && !withheld.preset().changesAnswers());
+        assertEquals(List.of(whole), new ModelList(List.of(withheld, whole)).entries());
+    }
+
+    @Test
+    void aBareUpKeepsItsModelsListedWithTheirPresets() {
+        ModelList list = ModelList.EMPTY.resuming(NAMED).resuming(Map.of("a.gguf", SECRET));
+        assertEquals(
+                List.of(SECRET), list.listed().stream().map(ModelEntry::preset).toList());
+    }
+
+    @Test
+    void anEntryFromMoreThanACenturyAheadIsIgnored() {
+        long most = 5 + Duration.ofDays(36_500).toMillis();
+        for (long stamp : new long[] {most, most + 1}) {
+            for (long revision : new long[] {most, most + 1}) {
+                var entry = new ModelEntry(
+                        "a", stamp, revision, ModelEntry.State.PULLED, "a", "", ModelPreset.NONE, false, null, false);
+                assertEquals(
+                        stamp == most && revision == most,
+                        new ModelList(List.of(entry)).plausibleAt(5).find("a").isPresent());
+            }
+        }
+    }
+
+    @Test
+    void aModelsFileIsNamedAfterIt() {
+        assertTrue(ModelEntry.fileOf("hf.co/own/My Model:latest", 1).matches("My-Model-\\p{XDigit}{8}\\.gguf"));
+        assertTrue(ModelEntry.fileOf("模型", 1).startsWith("model-"));
+    }
+
+    @Test
+    void filesKnowTheirSizeKeepersAndWebSeed() {
+        ModelFiles files = files(3);
+        NodeId keeper = files.shares().getFirst().machine();
+        assertEquals(6, files.size(), "the projector counts");
+        assertEquals(List.of(keeper), files.keepers());
+        assertEquals(List.of(new LayerRange(0, 7)), files.shareOf(keeper));
+        assertEquals(List.of(), files(2).shareOf(keeper));
+        assertEquals(files.origins().getFirst().address(), files.webSeed());
+    }
+
+    @Test
+    void aPullIsOverOnceTheListHasItsStampOrALaterOne() {
+        ModelList list = with(ModelList.EMPTY, ModelEntry.tombstone("a", 5, ModelEntry.State.REMOVED));
+        assertTrue(new DiskReport.Pull("a", 5, "", 0, 0, false).isOver(list));
+        assertFalse(new DiskReport.Pull("a", 6, "", 0, 0, false).isOver(list));
+        assertFalse(new DiskReport.Pull("b", 1, "", 0, 0, false).isOver(list));
+    }
+
+    @Test
+    void disksCoverAFileOnlyWithAllItsPieces() {
+        Hash256 root = files(1).root();
+        assertTrue(DiskReport.cover(List.of(disk(root, 2, 0), disk(root, 2, 1)), root));
+        assertFalse(DiskReport.cover(List.of(disk(root, 2, 0), disk(root, 3, 1)), root), "they are cut differently");
+        assertFalse(DiskReport.cover(List.of(disk(root, 2, 0), disk(files(2).root(), 2, 1)), root));
+    }
+
+    private static DiskReport disk(Hash256 root, int pieces, int held) {
+        return new DiskReport(
+                0, 0, List.of(new DiskReport.Held(root, Bitfield.none(pieces).with(held), 0, 0, 0, 0, "")), List.of());
     }
 }

@@ -10,6 +10,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -88,5 +89,26 @@ final class SharePlannerTest {
                             : new Privacy(Set.of(), Set.of(), barred));
             assertEquals(keepers, PlacementPlanner.place(question).placement().nodesByShard(), "seed " + seed);
         }
+    }
+
+    @Test
+    void theFewestMachinesAreFilledEvenlyAndByTheirMemoryIfThatIsEnough() {
+        assertEquals(List.of("1: 12", "2: 12"), plan(disk(0, 900, 900), disk(1, 2_000, 2_000), disk(2, 2_000, 2_000)));
+        assertEquals(List.of("1: 16", "0: 8"), plan(disk(0, 9_000, 1_000), disk(1, 9_000, 2_000)));
+        assertEquals(List.of("0: 24"), plan(disk(0, 9_000, 100), disk(1, 8_000, 100)));
+    }
+
+    private static SharePlanner.Disk disk(int number, long room, long memory) {
+        return new SharePlanner.Disk(new NodeId(Hash256.sha256(new byte[number])), room, memory);
+    }
+
+    /** Each share's disk, and how many layers it has. */
+    private static List<String> plan(SharePlanner.Disk... disks) {
+        List<NodeId> machines = Stream.of(disks).map(SharePlanner.Disk::machine).toList();
+        return new SharePlanner(LAYERS, SharePlannerTest::bytes, false)
+                .plan(List.of(disks)).stream()
+                        .map(share -> machines.indexOf(share.machine()) + ": "
+                                + share.layers().count())
+                        .toList();
     }
 }
