@@ -57,8 +57,7 @@ final class BrowserIT {
                 "--test-force-exit",
                 BrowserPrograms.SOURCES.resolve(script).toString()));
         command.addAll(List.of(arguments));
-        List<String> up = Program.command("up");
-        String shoal = Program.JSON.writeValueAsString(up.subList(0, up.size() - 1));
+        String shoal = Program.JSON.writeValueAsString(Program.launcher());
         String report = ClientPrograms.run(
                 directory, directory, Map.of("SHOAL_COMMAND", shoal, "SHOAL_CHROMIUM", chromium.toString()), command);
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);

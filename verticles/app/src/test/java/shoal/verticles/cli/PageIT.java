@@ -61,11 +61,10 @@ final class PageIT {
         Path chromium = BrowserPrograms.chromium();
         Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
-        List<String> up = Program.command("up");
         String report = ClientPrograms.run(
                 directory,
                 directory,
-                Map.of("SHOAL_COMMAND", Program.JSON.writeValueAsString(up.subList(0, up.size() - 1))),
+                Map.of("SHOAL_COMMAND", Program.JSON.writeValueAsString(Program.launcher())),
                 List.of(
                         "node",
                         "--test-reporter=tap",

@@ -113,6 +113,17 @@ public final class Program implements AutoCloseable {
         return command;
     }
 
+    /** The words that start any command as an installed {@code shoal} does, for scripts. The script chooses the JVM's flags. */
+    static List<String> launcher() {
+        return List.of(
+                "sh",
+                "-c",
+                ". \"$0/config/package/start.sh\" && start \"$@\"",
+                REPOSITORY.toString(),
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                JAR.getParent().toString());
+    }
+
     /** Starts a command as a user would, {@code java -jar shoal.jar …}, without any flag. */
     Running startPlainly(String name, String... arguments) {
         var command = new ArrayList<String>();
@@ -233,6 +244,11 @@ public final class Program implements AutoCloseable {
         /** Waits for a line on standard output that holds the text. */
         String awaitLine(String text) {
             return await("the line '" + text + "'", () -> first(out, text));
+        }
+
+        /** Waits for any line on standard output, or for the process's end. */
+        void awaitOutput() {
+            await("a line", () -> out.isEmpty() && process.isAlive() ? null : true);
         }
 
         private static String first(List<String> lines, String text) {

@@ -35,13 +35,12 @@ final class TorrentClientsIT {
                         "-c",
                         "/usr/bin/python3 -c 'import libtorrent' && command -v aria2c && command -v transmission-cli")),
                 "Debian's python3-libtorrent, aria2 or transmission-cli is not installed");
-        List<String> fetch = Program.command("fetch");
         String report = ClientPrograms.run(
                 directory,
                 directory,
                 Map.of(
                         "SHOAL_COMMAND",
-                        Program.JSON.writeValueAsString(fetch.subList(0, fetch.size() - 1)),
+                        Program.JSON.writeValueAsString(Program.launcher()),
                         "SHOAL_MODEL",
                         model.toString(),
                         "NEW_ARIA2",
