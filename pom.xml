@@ -85,6 +85,8 @@
     <!-- Tools of the build. -->
     <central-publishing.version>0.12.0</central-publishing.version>
     <errorprone.version>2.50.0</errorprone.version>
+    <pitest.version>1.30.2</pitest.version>
+    <pitest-junit5.version>1.2.3</pitest-junit5.version>
     <japicmp.version>0.27.0</japicmp.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
@@ -502,6 +504,39 @@
               <shoal.jar>${maven.multiModuleProjectDirectory}/shoal.jar</shoal.jar>
             </systemPropertyVariables>
           </configuration>
+        </plugin>
+        <!-- Plants bugs in codec's machines, one at a time, and runs the quick tests on each: shoal test with the flag "mutants". -->
+        <plugin>
+          <groupId>org.pitest</groupId>
+          <artifactId>pitest-maven</artifactId>
+          <version>${pitest.version}</version>
+          <configuration>
+            <excludedClasses>
+              <param>shoal.codec.serving.world.*</param>
+            </excludedClasses>
+            <excludedGroups>slow</excludedGroups>
+            <parseSurefireConfig>false</parseSurefireConfig>
+            <parseSurefireArgLine>false</parseSurefireArgLine>
+            <jvmArgs>
+              <!-- A mutant that loops for ever ends its JVM, so few live long enough for the optimising compiler. -->
+              <jvmArg>-XX:TieredStopAtLevel=1</jvmArg>
+              <jvmArg>-XX:+UseSerialGC</jvmArg>
+              <jvmArg>-Xmx1g</jvmArg>
+              <jvmArg>-Dshoal.repository=${maven.multiModuleProjectDirectory}</jvmArg>
+            </jvmArgs>
+            <outputFormats>
+              <param>HTML</param>
+              <param>XML</param>
+            </outputFormats>
+            <mutationThreshold>90</mutationThreshold>
+          </configuration>
+          <dependencies>
+            <dependency>
+              <groupId>org.pitest</groupId>
+              <artifactId>pitest-junit5-plugin</artifactId>
+              <version>${pitest-junit5.version}</version>
+            </dependency>
+          </dependencies>
         </plugin>
         <plugin>
           <groupId>com.diffplug.spotless</groupId>

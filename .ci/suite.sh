@@ -1,4 +1,4 @@
-# The schedules of ./shoal lint and ./shoal test. The script sources this file for run_lint and run_suite, and lends it home, need_maven and take_notes.
+# The schedules of ./shoal lint and ./shoal test. The script sources this file for run_lint, run_suite and run_mutants, and lends it home, need_maven and take_notes.
 # shellcheck shell=bash
 
 logs=${home:?}/target/suite
@@ -129,4 +129,20 @@ run_suite() { # MAVEN_OPTION…
   fi
   await_lanes || { summarise FAILED; exit 1; }
   summarise passed
+}
+
+run_mutants() { # [NAME…]: packages of codec, such as residency, or classes, such as serving.Engine
+  local name targets='' tests=shoal.codec.serving.world.ClusterSimTest
+  need_maven
+  cd "$home" || exit
+  [ $# -gt 0 ] || set -- serving pipeline residency member models
+  for name in "$@"; do
+    [ -e "codec/src/main/java/shoal/codec/${name//.//}" ] || [ -f "codec/src/main/java/shoal/codec/${name//.//}.java" ] ||
+      fail "codec has no package or class '$name'. Name one as in residency or serving.Engine."
+    targets+=",shoal.codec.$name,shoal.codec.$name.*,shoal.codec.$name\$*"
+    tests+=",shoal.codec.${name%%.*}.*Test"
+  done
+  echo "The report will be codec/target/pit-reports/index.html."
+  mvn -B -ntp -pl codec -DtargetClasses="${targets#,}" -DtargetTests="$tests" -Dthreads="$(getconf _NPROCESSORS_ONLN)" \
+    test-compile pitest:mutationCoverage
 }
