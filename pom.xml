@@ -637,7 +637,7 @@
         </property>
       </activation>
       <properties>
-        <shoal.test.excluded>slow</shoal.test.excluded>
+        <shoal.test.excluded>slow,package</shoal.test.excluded>
       </properties>
     </profile>
     <profile>
@@ -648,7 +648,7 @@
         </property>
       </activation>
       <properties>
-        <shoal.test.excluded></shoal.test.excluded>
+        <shoal.test.excluded>package</shoal.test.excluded>
       </properties>
     </profile>
     <!-- The group was "shoal" once. Installing a module that had it leaves a pom there that leads to today's coordinates. -->

@@ -84,10 +84,22 @@ public final class Namespaces implements AutoCloseable {
         return start(machine, command);
     }
 
-    private Process launch(String machine, List<String> command) throws IOException {
+    /** The words that run a command on a machine. */
+    public List<String> on(String machine, List<String> command) {
         var all = new ArrayList<>(List.of("ip", "netns", "exec", prefix + machine));
         all.addAll(command);
-        Process process = new ProcessBuilder(all).redirectErrorStream(true).start();
+        return all;
+    }
+
+    /** Kills every process of a machine, also those that have left their parents, and waits until they are gone. */
+    public void cutPower(String machine) throws InterruptedException {
+        succeeds("while all=$(ip netns pids " + prefix + machine + ") && [ -n \"$all\" ]; do kill -9 $all; done");
+    }
+
+    private Process launch(String machine, List<String> command) throws IOException {
+        Process process = new ProcessBuilder(on(machine, command))
+                .redirectErrorStream(true)
+                .start();
         processes.add(process);
         return process;
     }
@@ -99,6 +111,7 @@ public final class Namespaces implements AutoCloseable {
             process.destroyForcibly().waitFor();
         }
         for (String machine : machines) {
+            cutPower(machine);
             succeeds("ip netns del " + prefix + machine);
         }
     }

@@ -1,0 +1,81 @@
+package shoal.verticles.cli;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import shoal.verticles.lan.Namespaces;
+
+/** Three machines on a switch, each with a network and a home folder of its own. Their users type {@code shoal} and {@code curl}. */
+final class Home implements AutoCloseable {
+    static final List<String> MACHINES = List.of("desk", "laptop", "attic");
+
+    /** The program of a package, if the property names one. */
+    private static final List<String> SHOAL =
+            System.getProperty("shoal.program") instanceof String program ? List.of(program) : Program.launcher();
+
+    private static final String SWITCH = "switch";
+
+    private final Path directory;
+    private final Namespaces network;
+    private final Program program;
+
+    Home(Path directory) throws IOException, InterruptedException {
+        this.directory = directory;
+        program = new Program(directory);
+        network = new Namespaces(
+                Stream.concat(Stream.of(SWITCH), MACHINES.stream()).toArray(String[]::new));
+        network.run(SWITCH, "ip link add name lan up type bridge");
+        for (String machine : MACHINES) {
+            network.cable(machine, "192.168.7." + (2 + MACHINES.indexOf(machine)) + "/24", SWITCH, "");
+            plug(machine, true);
+            Files.createDirectories(folder(machine));
+        }
+    }
+
+    Path folder(String machine) {
+        return directory.resolve(machine);
+    }
+
+    /** Starts a command, with nothing on its standard input. */
+    Program.Running shoal(String machine, List<String> words) {
+        var command = new ArrayList<>(List.of(
+                "env",
+                "-i",
+                "PATH=" + System.getenv("PATH"),
+                "LANG=C.UTF-8",
+                "HOME=" + folder(machine),
+                "SHOAL_STORE=" + folder(machine).resolve(".shoal")));
+        command.addAll(SHOAL);
+        command.addAll(words);
+        return start(machine, command);
+    }
+
+    /** Starts a request to the machine's own API. The reply's body is printed as it comes. */
+    Program.Running post(String machine, String path, String body) {
+        return start(machine, List.of("curl", "-sSN", "--noproxy", "*", "--json", body, "127.0.0.1:8080" + path));
+    }
+
+    private Program.Running start(String machine, List<String> command) {
+        Program.Running started = program.launch(machine, network.on(machine, command));
+        started.closeInput();
+        return started;
+    }
+
+    /** An unplugged machine keeps its address and its link, as behind a failing repeater: its packets only get lost. */
+    void plug(String machine, boolean in) throws IOException, InterruptedException {
+        network.run(SWITCH, "ip link set dev " + machine + (in ? " master lan" : " nomaster"));
+    }
+
+    void cutPower(String machine) throws InterruptedException {
+        network.cutPower(machine);
+    }
+
+    @Override
+    public void close() throws InterruptedException {
+        program.close();
+        network.close();
+    }
+}

@@ -1,0 +1,104 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A careless {@link Household}: everyday commands and requests in an order that a seed draws, between kills and cut links. */
+@Tag("package")
+class HouseholdIT {
+    private static final long SEED = Long.getLong("shoal.seed", 1);
+    private static final Duration TIME = Duration.ofSeconds(Long.getLong("shoal.household.seconds", 180));
+    private static final int STEPS_A_DAY = 14;
+    private static final int MOST_MODELS = 5;
+
+    /** No machine holds a model alone then, and any two hold one. It holds from each machine's next start. */
+    private static final Map<String, String> LITTLE_MEMORY = Map.of("memory", "5500000", "context", "128");
+
+    private final Random random = new Random(SEED);
+    private int copies;
+
+    @Test
+    void nothingHangsAndNothingIsLost(@TempDir Path directory) throws Exception {
+        try (var home = new Home(directory)) {
+            var people = new Household(home);
+            try {
+                long until = System.nanoTime() + TIME.toNanos();
+                people.moveIn(SEED % 2 == 0 ? LITTLE_MEMORY : Map.of());
+                do {
+                    for (int step = 0; step < STEPS_A_DAY; step++) {
+                        act(people, Home.MACHINES.get(random.nextInt(Home.MACHINES.size())));
+                    }
+                    people.tidyUp();
+                } while (System.nanoTime() - until < 0);
+                System.out.println("seed " + SEED + ": " + people.tally());
+                assertTrue(people.tally().containsKey("answers"));
+            } catch (AssertionError failure) {
+                throw new AssertionError(
+                        people.story() + "\n-Dshoal.seed=" + SEED + " fails: " + failure.getMessage(), failure);
+            }
+        }
+    }
+
+    /** Each step draws as many numbers whatever the machines say, so that a seed repeats its steps. */
+    private void act(Household people, String machine) throws IOException, InterruptedException {
+        int what = random.nextInt(20);
+        int which = random.nextInt(1 << 20);
+        String look = List.of("status", "ps", "list", "members").get(which % 4);
+        if (what < 2) {
+            people.pull(machine);
+        } else if (what < 4) {
+            people.look(machine, look);
+        } else if (what < 6) {
+            people.plug(machine, !people.isPlugged(machine));
+        } else if (!people.isOn(machine)) {
+            people.switchOn(machine);
+        } else if (what < 8) {
+            people.switchOff(machine, which % 3 == 0);
+        } else {
+            useModel(people, machine, what, which);
+        }
+    }
+
+    private void useModel(Household people, String machine, int what, int which) throws InterruptedException {
+        List<String> shown = people.list(machine);
+        if (shown.isEmpty()) {
+            people.pull(machine);
+            return;
+        }
+        String model = shown.get(which % shown.size());
+        switch (what) {
+            case 8 -> people.show(machine, model);
+            case 9 -> people.stop(machine, model);
+            case 10 -> people.remove(machine, model);
+            case 11, 12 -> {
+                if (shown.size() < MOST_MODELS) {
+                    people.copy(
+                            machine,
+                            model,
+                            List.of("tutor", "Oma:v", "kids/night").get(which % 3) + ++copies);
+                } else {
+                    people.remove(machine, model);
+                }
+            }
+            case 13, 14 -> people.chat(machine, model);
+            case 15 -> {
+                String victim = Home.MACHINES.get((Home.MACHINES.indexOf(machine) + 1 + which % 2) % 3);
+                people.ask(machine, model);
+                people.awaitFirstWord();
+                if (people.isOn(victim)) {
+                    people.switchOff(victim, false);
+                }
+            }
+            default -> people.ask(machine, model);
+        }
+    }
+}
