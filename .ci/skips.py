@@ -41,7 +41,7 @@ def main() -> int:
     for fault in faults:
         print(fault, file=sys.stderr)
     if faults:
-        print("Every test must run here. Install what it needs in .ci/run.", file=sys.stderr)
+        print("Every test must run here. Install what it needs in .ci/install.sh.", file=sys.stderr)
         return 1
     print(f"{count} tests of {len(ran)} classes have run.")
     return 0
