@@ -224,7 +224,10 @@ final class Streams implements AutoCloseable {
                 continue; // it was whole before the connection ended
             }
             List<String> rest = rest(id, heard.get(last).substring("id: ".length()));
-            told.add(new Told(text(before) + text(rest), chunks(rest).getLast(), true));
+            // The connection may have ended between the last chunk and [DONE].
+            boolean resumed = !chunks(rest).isEmpty();
+            told.add(new Told(
+                    text(before) + text(rest), chunks(resumed ? rest : before).getLast(), resumed));
         }
         return told;
     }
