@@ -43,10 +43,10 @@ class ClusterSimTest {
 
     /**
      * In turn: a stage comes back with released sequences; a dead leader's node is lost before it; two leaders count different nodes; a
-     * liar regenerates audited tokens; an older node serves a rival; a stage is lost while the others join; a resumed answer meets new prompts; two leaders step down for each other.
+     * liar regenerates audited tokens; an older node serves a rival; a stage is lost while the others join; a resumed answer meets new prompts; two leaders step down for each other; a client leaves while its tokens wait for a standby.
      */
     @ParameterizedTest
-    @ValueSource(longs = {215, 2177, 2010, 14034, 38366, 56248, 20636, 98222})
+    @ValueSource(longs = {215, 2177, 2010, 14034, 38366, 56248, 20636, 98222, 315})
     void rareSeedsHold(long seed) {
         assertHolds(seed);
     }
