@@ -9,7 +9,7 @@ export JAVA_HOME MAVEN_OPTS="${MAVEN_OPTS:-} --sun-misc-unsafe-memory-access=all
 status=0
 for seed in "${@:-1}"; do
   # Under nice, Shoal does not give way to the other checks that run on this machine.
-  nice mvn -B -q -Dstyle.color=never -pl verticles/app -am -Dfailsafe.failIfNoSpecifiedTests=false -Dit.test=HouseholdIT \
+  nice -n 1 mvn -B -q -Dstyle.color=never -pl verticles/app -am -Dfailsafe.failIfNoSpecifiedTests=false -Dit.test=HouseholdIT \
     -Dshoal.test.excluded=none -Dshoal.test.lane="household-$seed" -Dshoal.program="$program" -Dshoal.seed="$seed" \
     -Dmaven.main.skip -Dmaven.antrun.skip -Dmaven.resources.skip test-compile failsafe:integration-test failsafe:verify || status=1
 done

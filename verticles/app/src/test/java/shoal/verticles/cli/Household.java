@@ -73,8 +73,7 @@ final class Household {
         this.home = home;
     }
 
-    /** @param settings for each machine's {@code shoal config set} */
-    void moveIn(Map<String, String> settings) throws IOException {
+    void moveIn() throws IOException {
         Path mixture = Program.MODEL.resolveSibling("stories-moe-q4_0.gguf");
         own("desk", "stories.gguf", Program.MODEL);
         own("laptop", "My Tales.gguf", mixture);
@@ -87,10 +86,17 @@ final class Household {
         succeed("laptop", "join", code, "--background", "--name", "laptop");
         succeed("attic", "join", code, "--background", "--name", "attic");
         off.clear();
-        for (String machine : Home.MACHINES) {
-            settings.forEach((key, value) -> succeed(machine, "config", "set", key, value));
-        }
         pull("desk");
+    }
+
+    /** From now on no machine holds a model alone, and any two hold one. */
+    void limitMemory() throws IOException, InterruptedException {
+        succeed("desk", "config", "set", "context", "128");
+        for (String machine : Home.MACHINES) {
+            succeed(machine, "config", "set", "memory", "5500000");
+            switchOff(machine, true);
+        }
+        tidyUp();
     }
 
     private void own(String machine, String name, Path original) throws IOException {
@@ -353,6 +359,11 @@ final class Household {
     /** How many commands and answers were judged. */
     Map<String, Integer> tally() {
         return tally;
+    }
+
+    /** All that was done, a line each. */
+    String diary() {
+        return String.join("\n", diary);
     }
 
     /** All that was done, and what each machine has logged last. */

@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -20,9 +19,6 @@ class HouseholdIT {
     private static final int STEPS_A_DAY = 14;
     private static final int MOST_MODELS = 5;
 
-    /** No machine holds a model alone then, and any two hold one. It holds from each machine's next start. */
-    private static final Map<String, String> LITTLE_MEMORY = Map.of("memory", "5500000", "context", "128");
-
     private final Random random = new Random(SEED);
     private int copies;
 
@@ -32,14 +28,17 @@ class HouseholdIT {
             var people = new Household(home);
             try {
                 long until = System.nanoTime() + TIME.toNanos();
-                people.moveIn(SEED % 2 == 0 ? LITTLE_MEMORY : Map.of());
+                people.moveIn();
+                if (SEED % 2 == 0) {
+                    people.limitMemory();
+                }
                 do {
                     for (int step = 0; step < STEPS_A_DAY; step++) {
                         act(people, Home.MACHINES.get(random.nextInt(Home.MACHINES.size())));
                     }
                     people.tidyUp();
                 } while (System.nanoTime() - until < 0);
-                System.out.println("seed " + SEED + ": " + people.tally());
+                System.out.println(people.diary() + "\nseed " + SEED + ": " + people.tally());
                 assertTrue(people.tally().containsKey("answers"));
             } catch (AssertionError failure) {
                 throw new AssertionError(
