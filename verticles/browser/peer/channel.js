@@ -24,13 +24,17 @@ export class Channel {
   #early = [];
   /** @type {(() => void)[]} */
   #waiting = [];
+  #maySend;
 
   /**
    * @param {RTCDataChannel} channel
    * @param {(failure: unknown) => void} fail
+   * @param {boolean} speaksFirst if not, what is sent waits for the other side's first message. Chromium calls a channel
+   * of the other side open a moment before it is, and until then loses messages without a sign.
    */
-  constructor(channel, fail) {
+  constructor(channel, fail, speaksFirst) {
     this.#channel = channel;
+    this.#maySend = speaksFirst;
     this.#fail = fail;
     channel.binaryType = "arraybuffer";
     channel.bufferedAmountLowThreshold = BUFFER / 2;
@@ -38,6 +42,10 @@ export class Channel {
     channel.addEventListener("bufferedamountlow", () => this.#flush());
     channel.addEventListener("message", ({ data }) => {
       this.heardAt = performance.now();
+      if (!this.#maySend) {
+        this.#maySend = true;
+        this.#flush();
+      }
       this.#receive(typeof data === "string" ? data : new Uint8Array(data));
     });
   }
@@ -79,6 +87,7 @@ export class Channel {
 
   #flush() {
     const channel = this.#channel;
+    if (!this.#maySend) return;
     while (channel.readyState === "open" && this.#queue.length > 0) {
       const [message] = this.#queue;
       if (channel.bufferedAmount + message.length > BUFFER) return;

@@ -108,7 +108,7 @@ export class Connection {
     // libdatachannel copies the unknown lines of an offer to its answer.
     if (markOf(sdp) && !sdp.includes(this.#mark.trim())) {
       /** @type {(label: string, id: number) => Channel} */
-      const agreed = (label, id) => this.#wrap(this.#rtc.createDataChannel(label, { negotiated: true, id }));
+      const agreed = (label, id) => this.#wrap(this.#rtc.createDataChannel(label, { negotiated: true, id }), true);
       this.shoal = { control: agreed("control", CONTROL_ID), bulk: agreed("bulk", BULK_ID) };
     }
     await this.#rtc.setRemoteDescription({ type, sdp }).catch(() => {
@@ -131,13 +131,16 @@ export class Connection {
   #opened(channel) {
     if (this.closed) return;
     clearTimeout(this.#timer);
-    this.wire = this.#wrap(channel);
+    this.wire = this.#wrap(channel, this.initiator);
     this.onOpen();
   }
 
-  /** @param {RTCDataChannel} channel */
-  #wrap(channel) {
+  /**
+   * @param {RTCDataChannel} channel
+   * @param {boolean} speaksFirst
+   */
+  #wrap(channel, speaksFirst) {
     channel.addEventListener("close", () => this.close("it left"));
-    return new Channel(channel, (failure) => this.close(reasonOf(failure)));
+    return new Channel(channel, (failure) => this.close(reasonOf(failure)), speaksFirst);
   }
 }

@@ -35,7 +35,7 @@ export interface Options {
   peerWaitMs?: number;
   /** A source that sends nothing for so long loses its shards to others: 5000. */
   timeoutMs?: number;
-  /** One of Shoal's peers that answers no ping for so long is given up: 15000. */
+  /** A peer that sends no handshake for so long is given up, as is one of Shoal's that answers no ping: 15000. */
   silenceMs?: number;
   /** Needed for a manifest with BLAKE3. Doppler's function of this name fits. It returns lower-case hex. */
   computeHash?: (bytes: Uint8Array<ArrayBuffer>, algorithm: "blake3") => string | Promise<string>;

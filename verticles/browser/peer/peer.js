@@ -46,6 +46,7 @@ export class Peer {
   /** @type {number[]} */
   #roundTrips = [];
   #ping = { id: 0, at: -Infinity };
+  #openedAt = performance.now();
   #statsAt = -Infinity;
   #measuring = false;
   /** @type {Map<string, number>} */
@@ -163,6 +164,9 @@ export class Peer {
     const { shoal, wire } = this.#connection;
     this.wire?.tick(now);
     if (this.relayed || now - this.#statsAt > DIRECT_STATS_MS) this.#measure(now);
+    if (this.wire?.greeted === false && now - this.#openedAt > this.#host.silenceMs) {
+      this.close(`it sent no handshake for ${seconds(this.#host.silenceMs)}`);
+    }
     if (!shoal) return;
     // A channel can close at one end without a word to the other, and ICE goes on as if all were well.
     const heardAt = Math.max(shoal.control.heardAt, shoal.bulk.heardAt, wire?.heardAt ?? 0);

@@ -38,11 +38,12 @@ export class Wire {
   infoSize = 0;
   speaksV2 = false;
   receivedAt = 0;
+  /** Whether the peer's handshake has come. */
+  greeted = false;
   #channel;
   #library;
   #metadata;
   #changed;
-  #greeted = false;
   #interested = false;
   #speaksExtended = false;
   #theirMetadata = 0;
@@ -90,14 +91,14 @@ export class Wire {
 
   /** @param {boolean} interested */
   setInterested(interested) {
-    if (!this.#greeted || interested === this.#interested) return;
+    if (!this.greeted || interested === this.#interested) return;
     this.#interested = interested;
     this.#send(interested ? INTERESTED : NOT_INTERESTED);
   }
 
   /** @param {number[]} indices */
   have(indices) {
-    if (this.#greeted) for (const index of indices) this.#send(HAVE, words(index));
+    if (this.greeted) for (const index of indices) this.#send(HAVE, words(index));
   }
 
   /** @param {number} now */
@@ -212,7 +213,7 @@ export class Wire {
     this.#input.set(data, this.#filled);
     this.#filled += data.length;
     let at = 0;
-    if (!this.#greeted) {
+    if (!this.greeted) {
       if (this.#filled < HANDSHAKE) return;
       this.#greet(this.#input);
       at = HANDSHAKE;
@@ -235,7 +236,7 @@ export class Wire {
     if (!this.#metadata.wireHashes.includes(toHex(handshake.subarray(28, 48)))) {
       throw new Error("it shares another torrent");
     }
-    this.#greeted = true;
+    this.greeted = true;
     this.#speaksExtended = Boolean(handshake[25] & 0x10);
     this.speaksV2 = Boolean(handshake[27] & 0x10);
     const { content, offered } = this.#library;

@@ -160,7 +160,8 @@ export class Tab {
 /** bittorrent-tracker's server. */
 export async function startTracker(port = 0) {
   const { Server } = await import("bittorrent-tracker");
-  const server = new Server({ udp: false, http: false, ws: true, stats: false });
+  // webtorrent in Node now and then spoils a connection, and tries again only after a fifth of this interval.
+  const server = new Server({ udp: false, http: false, ws: true, stats: false, interval: 50_000 });
   await new Promise((resolve) => server.listen(port, "127.0.0.1", resolve));
   const bound = server.http.address().port;
   const sockets = [];

@@ -329,6 +329,36 @@ test("two tabs connect by a copied offer and answer", async () => {
   await second.finish(file);
 });
 
+test("the tab that answers sends nothing on the wire before it has heard the other, since Chromium may lose that", async () => {
+  const [first, second] = [await seeder({ trackers: [] }), await taker({ trackers: [] })];
+  await second.run(() => {
+    const { set } = Object.getOwnPropertyDescriptor(RTCPeerConnection.prototype, "ondatachannel");
+    Object.defineProperty(RTCPeerConnection.prototype, "ondatachannel", {
+      set(handler) {
+        set.call(this, (event) => {
+          event.channel.send = () => said.push("too early");
+          event.channel.addEventListener("message", () => delete event.channel.send);
+          handler(event);
+        });
+      },
+    });
+  });
+  const offer = await first.run(async () => {
+    window.invitation = await swarm.createOffer();
+    return invitation.offer;
+  });
+  await first.run((text) => invitation.accept(text), await second.run((text) => swarm.answerOffer(text), offer));
+  await second.until(({ size, said }) => size > 0 || said.includes("too early"));
+  assert.equal((await second.stats()).size, file.size);
+});
+
+test("a peer that answers pings but sends no handshake loses its place", async () => {
+  const mute = await open();
+  await tamper(mute, (data, label) => (label === "wire" ? undefined : data));
+  await mute.join(magnet, { trackers, quotaBytes: 0, ...lab.PATIENT });
+  await (await taker({ silenceMs: 2000 })).says(/is gone: it sent no handshake for 2 s/);
+});
+
 test("TrackerClient carries a page's own offers and answers", async () => {
   const outcome = await (await open()).run(
     async ([url, infoHash]) => {
