@@ -53,13 +53,17 @@ final class BrowserIT {
         Path chromium = BrowserPrograms.chromium();
         var command = new ArrayList<>(BrowserPrograms.offline(
                 BrowserPrograms.node(),
+                "--test-reporter=dot", // A failure's message then begins with what has failed.
+                "--test-reporter-destination=stdout",
                 "--test-reporter=tap",
+                "--test-reporter-destination=report.tap",
                 "--test-force-exit",
                 BrowserPrograms.SOURCES.resolve(script).toString()));
         command.addAll(List.of(arguments));
         String shoal = Program.JSON.writeValueAsString(Program.launcher());
-        String report = ClientPrograms.run(
+        ClientPrograms.run(
                 directory, directory, Map.of("SHOAL_COMMAND", shoal, "SHOAL_CHROMIUM", chromium.toString()), command);
+        String report = Files.readString(directory.resolve("report.tap"));
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }
 }
