@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -171,10 +172,10 @@ class TrackerVerticleTest {
 
         await(taker.socket.close());
         Map<String, Object> scrape = Map.of("action", "scrape", "info_hash", List.of(HASH));
-        for (int tries = 0;
-                seeder.ask(scrape).path("files").path(HASH).path("incomplete").asInt() > 0;
-                tries++) {
-            assertTrue(tries < 400, "the closed tab still counts");
+        long until = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+        while (seeder.ask(scrape).path("files").path(HASH).path("incomplete").asInt() > 0) {
+            assertTrue(System.nanoTime() - until < 0, "the closed tab still counts");
+            LockSupport.parkNanos(100_000_000); // The tracker limits how often a client may ask.
         }
         assertTrue(seeder.ask(answer).path("warning message").asString().contains("has left"));
     }
