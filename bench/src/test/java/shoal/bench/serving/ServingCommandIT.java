@@ -57,13 +57,18 @@ class ServingCommandIT {
     @Tag("slow")
     void fairnessMeasuresAnswersBesideALongPromptAndItsNextTurn() throws Exception {
         Path model = folder.resolve("long.gguf");
-        var recipe = new Recipe("long", Recipe.Family.LLAMA, 4, 128, 4, 1, 32, 256, 1024, 32_768, 1e6f, 0, 0, 0, true);
+        var recipe = new Recipe("long", Recipe.Family.LLAMA, 2, 64, 2, 1, 32, 256, 1024, 32_768, 1e6f, 0, 0, 0, true);
         RandomModel.write(recipe, FileType.Q8_0, false, 1, model, _ -> {});
         Path report = folder.resolve("report.json");
         assertEquals(
                 0,
                 new CommandLine(new ServingCommand())
-                        .execute("--model=" + model, "--parts=fairness", "--nodes=2", "--report=" + report));
+                        .execute(
+                                "--model=" + model,
+                                "--parts=fairness",
+                                "--nodes=2",
+                                "--tokens=16",
+                                "--report=" + report));
         JsonNode json = JsonMapper.shared().readTree(Files.readString(report));
         assertEquals(2, json.path("ratios").size(), json::toString);
         JsonNode second = json.path("rows")
