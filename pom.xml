@@ -522,6 +522,7 @@
               <jvmArg>-XX:TieredStopAtLevel=1</jvmArg>
               <jvmArg>-XX:+UseSerialGC</jvmArg>
               <jvmArg>-Xmx1g</jvmArg>
+              <jvmArg>-Djunit.jupiter.extensions.autodetection.enabled=true</jvmArg>
               <jvmArg>-Dshoal.repository=${maven.multiModuleProjectDirectory}</jvmArg>
             </jvmArgs>
             <outputFormats>

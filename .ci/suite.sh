@@ -8,7 +8,7 @@ house_tests=HouseTest,PagesTest
 compute_tests='shoal/codec/**/*Test,shoal/bridge/**/*Test'
 bench_tests='shoal/bench/**/*Test,StageAllocationTest'
 # These download nothing, so they can run in a network of their own, where their swarms meet no others.
-offline_tests='NatIT,SlowLinkIT,ServingCommandIT,RecentFamiliesIT,JoinIT,SetUpOnceIT,FailoverIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT'
+offline_tests='NatIT,SlowLinkIT,ServingCommandIT,RecentFamiliesIT,JoinIT,SetUpOnceIT,FailoverIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT,WakeIT,SwarmIT,GroupsIT'
 within=() # The command that a lane runs Maven in.
 
 failures() { # LOG: what each failed class logged last and threw, or else Maven's own errors
@@ -131,10 +131,14 @@ run_suite() { # MAVEN_OPTION…
   summarise passed
 }
 
-run_mutants() { # [NAME…]: packages of codec, such as residency, or classes, such as serving.Engine
-  local name targets='' tests=shoal.codec.serving.world.ClusterSimTest
+run_mutants() { # [--sample] [NAME…]: packages of codec, such as residency, or classes, such as serving.Engine
+  local name targets='' tests=shoal.codec.serving.world.ClusterSimTest sample=()
   need_maven
   cd "$home" || exit
+  if [ "${1:-}" = --sample ]; then # All mutants take hours. These are spread evenly over each class.
+    sample=('-Dfeatures=+CLASSLIMIT(limit[3])')
+    shift
+  fi
   [ $# -gt 0 ] || set -- serving pipeline residency member models
   for name in "$@"; do
     [ -e "codec/src/main/java/shoal/codec/${name//.//}" ] || [ -f "codec/src/main/java/shoal/codec/${name//.//}.java" ] ||
@@ -144,5 +148,5 @@ run_mutants() { # [NAME…]: packages of codec, such as residency, or classes, s
   done
   echo "The report will be codec/target/pit-reports/index.html."
   mvn -B -ntp -pl codec -DtargetClasses="${targets#,}" -DtargetTests="$tests" -Dthreads="$(getconf _NPROCESSORS_ONLN)" \
-    test-compile pitest:mutationCoverage
+    ${sample[@]+"${sample[@]}"} test-compile pitest:mutationCoverage
 }
