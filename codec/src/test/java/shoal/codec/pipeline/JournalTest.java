@@ -134,4 +134,34 @@ final class JournalTest {
     private static Frame token(String id) {
         return new Frame.JournalToken(id, 1, 0, List.of(), SamplingState.START);
     }
+
+    @Test
+    void anAnswerThatEndedBeforeAChangeOfOrderStaysExact() {
+        journal.write(placed("x"));
+        journal.write(begun("ended", 4));
+        journal.write(begun("running", 4));
+        journal.write(new Frame.JournalEnded("ended", true, Frame.StopReason.EOS));
+        journal.write(placed("y"));
+        assertEquals(
+                List.of(true, false),
+                journal.answers().stream().map(Journal.Answer::isExact).toList());
+    }
+
+    @Test
+    void aForgottenAnswerGivesBackAllItsRoom() {
+        journal.write(begun("a", 4));
+        journal.write(token("a"));
+        int most = (int) Journal.MAX_TOKENS;
+        assertTrue(journal.hasRoom(most - 5, 1));
+        assertFalse(journal.hasRoom(most - 4, 1));
+        journal.forget("a");
+        assertTrue(journal.hasRoom(most - 1, 1));
+        assertFalse(journal.hasRoom(most, 1));
+    }
+
+    @Test
+    void itKnowsWhoFollows() {
+        journal.followedBy(ONE);
+        assertEquals(List.of(true, false), List.of(journal.isFollowedBy(ONE), journal.isFollowedBy(TWO)));
+    }
 }

@@ -197,4 +197,29 @@ final class LivenessTest {
                 IllegalArgumentException.class,
                 () -> new Bounds(second, second.multipliedBy(3), second.multipliedBy(2)));
     }
+
+    @Test
+    void roundTripsAreStillMeasuredAfterManyBeats() {
+        var world = new World(4);
+        world.runFor(20_000);
+        world.minDelayMillis = 200;
+        world.maxDelayMillis = 201;
+        world.runFor(20_000);
+        assertEquals(700 + 2 * 200, world.liveness.allowedNanos() / (double) MILLI, 5);
+    }
+
+    @Test
+    void aPauseOfThisSideForgivesNoSilenceFromBeforeIt() {
+        var world = new World(5);
+        world.runFor(3_000);
+        world.silent = true;
+        world.runFor(500);
+        world.asleep = true;
+        world.runFor(20_000);
+        world.asleep = false;
+        world.feed(new Input.Tick());
+        assertEquals(List.of(), world.news);
+        world.runFor(400);
+        assertEquals(1, world.news.size());
+    }
 }

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
@@ -46,6 +47,14 @@ class MixturePlannerTest {
 
     private static NodeId id(int number) {
         return new NodeId(Hash256.sha256(new byte[] {(byte) number}));
+    }
+
+    @Test
+    void aTokenReadsAllOfTheTrunkAndAnEighthOfTheExperts() {
+        var mixture = new MixturePlanner.Mixture(ExpertRegistry.of(header()), LayerWeights.ofLayers(header()));
+        double trunk = 2880.0 * 20_480 * 34 / 32;
+        double experts = 2880.0 * (5760 + 2880) * 4 * 18 / 32;
+        assertEquals(experts / (trunk + experts), mixture.shareOfToken(), 1e-9);
     }
 
     /** A new swarm's first model is placed before any machine has computed. */

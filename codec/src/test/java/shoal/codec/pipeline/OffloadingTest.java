@@ -6,10 +6,13 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
 
 /** Ten layers, on a machine whose GPU takes 1 ms for one and its CPU 10, and on another whose CPU takes the given time. */
 class OffloadingTest {
@@ -43,5 +46,35 @@ class OffloadingTest {
                 Collections.nCopies(10, millis * 1_000_000),
                 PlacementPlanner.Doubt.NONE,
                 gpu);
+    }
+
+    @Test
+    void theFirstDeviceThatTakesLayersCounts() {
+        var without = new Result.ComputeDevice("cpu", "cpu", "", 1, 1);
+        var gpu = new Result.ComputeDevice("gpu", "gpu", "", 1, 1, 400, 250);
+        assertEquals(Offloading.NONE, Offloading.of(List.of(without)));
+        assertEquals(new Offloading(400, 2.5), Offloading.of(List.of(without, gpu)));
+    }
+
+    /** The model has 200 bytes of weights, and its one sequence needs as many again. */
+    @Test
+    void aSequenceTakesRoomOnTheGpuToo() {
+        var gpu = new PlacementPlanner.Candidate(
+                node(1, 1, Offloading.NONE).id(),
+                400,
+                Set.of(),
+                null,
+                List.of(1000L),
+                PlacementPlanner.Doubt.NONE,
+                new Offloading(200, 3));
+        var question = new PlacementPlanner.Question(
+                List.of(200L),
+                List.of(gpu),
+                gpu.id(),
+                (_, _) -> 0,
+                1,
+                false,
+                CutCosts.even(List.of(new LayerRange(0, 0)), 2, 100));
+        assertEquals(2000, PlacementPlanner.place(question).tokenNanos());
     }
 }

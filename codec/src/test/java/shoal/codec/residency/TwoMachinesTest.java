@@ -144,6 +144,32 @@ class TwoMachinesTest {
     }
 
     @Test
+    void singleRequestsDoNotKeepAReplica() {
+        have(model("a", 10));
+        List<Long> rush = List.of(desk.ask("a"), desk.ask("a"));
+        pass(5);
+        assertTrue(laptop.running.get("a").replica());
+        rush.forEach(desk::release);
+        for (int turn = 0; turn < 15; turn++) {
+            long request = desk.ask("a");
+            pass(5);
+            desk.release(request);
+            pass(5);
+        }
+        assertFalse(laptop.running.get("a").replica());
+    }
+
+    @Test
+    void aRequestWaitsForALoadHoweverLongThatTakes() {
+        have(model("a", 10));
+        desk.atStart = Runner.State.LOADING;
+        long request = laptop.ask("a");
+        desk.says("a", Runner.State.LOADING, "half is here");
+        pass(3600);
+        assertEquals("a is loading: half is here", told.get(request));
+    }
+
+    @Test
     void aResumableStreamGetsItsStandbyBack() {
         have(model("a", 10));
         desk.ask("a");
@@ -229,7 +255,9 @@ class TwoMachinesTest {
         assertEquals(Set.of("small", "a", "b"), desk.kept);
         pass(2.5);
         assertEquals(Set.of("small", "b"), desk.kept);
-        pass(5);
+        pass(2);
+        assertEquals(Set.of("small", "b"), desk.kept, "the room that a has left may be enough");
+        pass(3);
         assertEquals(Set.of("b"), desk.kept);
     }
 

@@ -11,6 +11,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import shoal.codec.audit.Checkpoints;
+import shoal.codec.audit.SignedClaim;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
@@ -197,6 +199,85 @@ class EngineTest extends PlainSurroundings {
                     all(RequestEvent.Finished.class).getLast().provenance().exact());
             assertEquals(isHelped ? 0 : 1, all(EngineEffect.KeepPrefix.class).size());
         }
+    }
+
+    @Test
+    void anEngineWithoutStagesHearsNobody() {
+        feed(new EngineInput.Heard(
+                id(1), new Frame.StageFailed(NUMBER, Epoch.FIRST, 0, List.of(), ErrorCode.DAMAGED, "a bit")));
+        assertEquals(List.of(), effects);
+    }
+
+    @Test
+    void anAnswerCountsEachPipelineThatTookItOver() {
+        place(1);
+        submit(1, 3);
+        place(2);
+        sampleLast(2);
+        assertEquals(1, all(RequestEvent.Finished.class).getLast().recoveries());
+    }
+
+    private void sampleLast(int node) {
+        sample(node, all(Frame.TokenBatch.class).size() - 1);
+    }
+
+    private void submitForReceipt(int maxTokens) {
+        feed(new EngineInput.Submit(Request.generation(
+                1,
+                "",
+                Request.Audience.STREAM,
+                Set.of(RequestFeature.RECEIPT),
+                List.of(3),
+                maxTokens,
+                Sampling.GREEDY)));
+        beginSession();
+    }
+
+    private void beginSession() {
+        feed(new EngineInput.AuditBegun(
+                all(EngineEffect.BeginAudit.class).getLast().session()));
+    }
+
+    @Test
+    void anAuditedAnswerIsRedoneOnlyForANodeThatComputedIt() {
+        place(1);
+        submitForReceipt(1);
+        feed(new EngineInput.Invalidate(id(2), "it lied"));
+        assertEquals(1, all(EngineEffect.BeginAudit.class).size());
+        feed(new EngineInput.Invalidate(id(1), "it lied"));
+        assertEquals(2, all(EngineEffect.BeginAudit.class).size());
+
+        beginSession();
+        for (int answered = 0; all(EngineEffect.Check.class).isEmpty(); answered++) {
+            sample(1, answered);
+        }
+        List<SignedClaim> unsigned = Collections.singletonList(null);
+        feed(new EngineInput.Checked(
+                all(EngineEffect.Check.class).getLast(), new CheckOutcome.Passed(unsigned, unsigned, 1, 5)));
+        feed(new EngineInput.Tick());
+        assertEquals(1, all(RequestEvent.Finished.class).getLast().recoveries());
+    }
+
+    @Test
+    void anAnswerThatIsSpoiledAgainAndAgainFails() {
+        place(1);
+        submitForReceipt(4);
+        for (int redo = 0; redo <= Checkpoints.MAX_REDOS; redo++) {
+            assertEquals(List.of(), failures());
+            feed(new EngineInput.Invalidate(null, "the weights were damaged"));
+        }
+        assertEquals(List.of(ErrorCode.INTERNAL), failures());
+    }
+
+    @Test
+    void nothingIsComputedForAnAuditedAnswerBehindItsStopText() {
+        place(1);
+        submitForReceipt(50);
+        sampleLast(1);
+        feed(new EngineInput.Enough(1, 1));
+        sampleLast(1);
+        assertEquals(2, all(Frame.TokenBatch.class).size());
+        assertEquals(1, all(EngineEffect.Check.class).size());
     }
 
     @Override

@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
@@ -57,5 +59,12 @@ final class TermsTest {
                 64,
                 false,
                 new Command.Term(Hash256.sha256(model.getBytes()), term));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"stories, 3, two, true", "others, 3, two, false", "stories, 2, two, false", "stories, 3, one, false"})
+    void aStageGoesOnlyForAnotherCoordinatorWithALaterTermOfItsModel(
+            String model, int term, String coordinator, boolean goes) {
+        assertEquals(goes, Terms.isReplaced(task("stories", 2, "one"), task(model, term, coordinator)));
     }
 }
