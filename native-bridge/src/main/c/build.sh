@@ -18,6 +18,10 @@ compile() {
   if [ -n "$zig_target" ]; then zig cc -target "$zig_target" -g0 "$@"; else "$cc" "$@"; fi
 }
 
+version() { # zig cc --version would leave an empty a.o behind.
+  if [ -n "$zig_target" ]; then zig version; else "$cc" --version; fi
+}
+
 skip() {
   if [ -n "${SHOAL_CROSS:-}" ]; then
     echo "native kernels are not built with $cc${zig_target:+ for $zig_target}: $1."
@@ -57,7 +61,7 @@ target=$out/$os-$arch/$library
 
 # No contraction: a product and a sum are one rounding only where the source says fma.
 flags="-std=gnu11 ${OPTIMISE:--O3} -fPIC -fvisibility=hidden -ffp-contract=off -fno-math-errno -Wall -Wextra -Werror=implicit-function-declaration"
-stamp=$(cat "$here"/*.c "$here"/*.h "$here"/*.sh "$here"/../kernels/codebooks.h | cksum; compile --version 2>/dev/null | head -n 1)
+stamp=$(cat "$here"/*.c "$here"/*.h "$here"/*.sh "$here"/../kernels/codebooks.h | cksum; version 2>/dev/null | head -n 1)
 if [ -f "$target" ] && [ "$(cat "$work/stamp" 2>/dev/null)" = "$stamp" ]; then
   others
   exit 0
