@@ -86,6 +86,9 @@ final class OpenCl {
             Map.entry(-63, "CL_INVALID_GLOBAL_WORK_SIZE"),
             Map.entry(-9999, "NVIDIA: illegal read or write of a buffer"));
 
+    /** The loader opens the drivers only with the first call, so these are still the JVM's. */
+    private final FaultHandlers handlers = new FaultHandlers();
+
     private final MethodHandle getPlatformIds;
     private final MethodHandle getPlatformInfo;
     private final MethodHandle getDeviceIds;
@@ -251,6 +254,8 @@ final class OpenCl {
             return found;
         } catch (Throwable failure) {
             throw rethrow(failure);
+        } finally {
+            handlers.restore();
         }
     }
 
@@ -355,6 +360,8 @@ final class OpenCl {
             }
         } catch (Throwable failure) {
             throw rethrow(failure);
+        } finally {
+            handlers.restore();
         }
     }
 
