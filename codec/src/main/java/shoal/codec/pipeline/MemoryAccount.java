@@ -42,9 +42,13 @@ public record MemoryAccount(long bytes, List<Stage> stages) {
         return offeredBytes - Math.clamp((offeredBytes - SMALL_OFFER_BYTES) / 2, 0, PROCESS_BYTES);
     }
 
-    /** The context that a placement should hold. @param chosen by the user, or 0 */
+    /**
+     * The context that a placement should hold. It is never below the least, since nodes do not know what a coordinator's user chose.
+     *
+     * @param chosen by the user, or 0
+     */
     public static int wantedContext(int modelsOwn, int chosen) {
-        return Math.min(modelsOwn, chosen == 0 ? USUAL_CONTEXT : chosen);
+        return Math.min(modelsOwn, chosen == 0 ? USUAL_CONTEXT : Math.max(chosen, LEAST_CONTEXT));
     }
 
     /** The context without which a model that wants so many positions does not run. */

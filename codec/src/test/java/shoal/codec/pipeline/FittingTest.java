@@ -134,4 +134,12 @@ class FittingTest {
     void theProcessTakesItsPartOfAnOfferThatCanHoldIt(long offered, long usable) {
         assertEquals(usable, MemoryAccount.usableBytes(offered));
     }
+
+    /** The node knows nothing of the coordinator's setting. */
+    @ParameterizedTest
+    @CsvSource({"8192, 16, 256", "8192, 300, 300", "8192, 0, 4096", "128, 16, 128"})
+    void aPlanLeavesRoomForWhatANodeDemands(int modelsOwn, int chosen, int planned) {
+        assertEquals(planned, MemoryAccount.wantedContext(modelsOwn, chosen));
+        assertTrue(planned >= MemoryAccount.leastContext(MemoryAccount.wantedContext(modelsOwn, 0)));
+    }
 }

@@ -68,10 +68,9 @@ class OnDemandIT {
     @Tag("slow")
     void modelsTakeTurnsBesideAnEmbedderAlsoWhileTheOwnerIsOff() throws Exception {
         String memory = "--set=compute.memoryBytes=3700000";
-        String context = "--set=compute.contextLength=128";
-        var desk = start("desk", "serve", memory, context);
-        var laptop = start("laptop", "join", code(desk), memory, context);
-        var attic = start("attic", "join", code(desk), memory, context);
+        var desk = start("desk", "serve", memory, "--set=compute.contextLength=128");
+        var laptop = start("laptop", "join", code(desk), memory);
+        var attic = start("attic", "join", code(desk), memory);
         JoinIT.api(laptop);
         JoinIT.api(attic);
         Path second = Files.writeString(
