@@ -23,6 +23,8 @@ final class StandbyIT {
     private static final int STREAMS = 8;
     private static final int TOKENS = 120;
 
+    private static final int MOST_KILLS = 10;
+
     private static final String STORY = "0123456789".repeat(12);
     private static final String FORCED_CALL = """
             {"messages": [{"role": "user", "content": "Hi"}], "stream": true, "stream_options": {"resumable": true}, "temperature": 0,
@@ -75,9 +77,14 @@ final class StandbyIT {
             program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap);
         }
         first.awaitEvent("swarm_ready");
-        second = program.role(
-                "second", "coordinator", "--port", "0", Program.WITHOUT_DRAFTS, "--bootstrap", bootstrap, "--standby");
-        second.awaitLog("stands by for coordinator");
+        second = standBy("second");
+    }
+
+    private Program.Running standBy(String name) {
+        Program.Running standby = program.role(
+                name, "coordinator", "--port", "0", Program.WITHOUT_DRAFTS, "--bootstrap", bootstrap, "--standby");
+        standby.awaitLog("stands by for coordinator");
+        return standby;
     }
 
     @Test
@@ -103,22 +110,27 @@ final class StandbyIT {
                     first.errors().stream().noneMatch(line -> line.contains("did not pass within 60 s")),
                     "the first one waited for a canary of its former term");
 
-            var third = program.role(
-                    "third",
-                    "coordinator",
-                    "--port",
-                    "0",
-                    Program.WITHOUT_DRAFTS,
-                    "--bootstrap",
-                    bootstrap,
-                    "--standby");
-            third.awaitLog("stands by for coordinator");
-            try (var atThird = new Streams(api(third), TOKENS, true)) {
-                Streams.UnderWay again = atFirst.begin(STREAMS);
-                again.awaitAll(anyMoment());
-                first.kill();
-                assertSame(undisturbed, () -> atThird.goOn(again), third, first);
+            aNewStandbyTakesOverInTheMiddleOfAnswers(undisturbed);
+        }
+    }
+
+    /** On a busy machine the answers may end before the kill reaches their coordinator. The successor is the next victim then. */
+    private void aNewStandbyTakesOverInTheMiddleOfAnswers(List<String> undisturbed) throws Exception {
+        Program.Running victim = first;
+        for (int round = 1; ; round++) {
+            assertTrue(round <= MOST_KILLS, "no kill met an answer on its way");
+            Program.Running successor = standBy("successor" + round);
+            try (var atVictim = new Streams(api(victim), TOKENS, true);
+                    var atSuccessor = new Streams(api(successor), TOKENS, true)) {
+                Streams.UnderWay answers = atVictim.begin(STREAMS);
+                answers.awaitAll(anyMoment());
+                victim.kill();
+                if (assertSame(undisturbed, () -> atSuccessor.goOn(answers), successor, victim)) {
+                    return;
+                }
+                successor.awaitEvent("swarm_ready");
             }
+            victim = successor;
         }
     }
 
@@ -150,7 +162,8 @@ final class StandbyIT {
                 "tool_calls", again.getLast().at("/choices/0/finish_reason").asString());
     }
 
-    private void assertSame(
+    /** Returns whether the successor has gone on with one of the answers. */
+    private boolean assertSame(
             List<String> undisturbed,
             ThrowingSupplier<List<Streams.Told>> rest,
             Program.Running successor,
@@ -158,7 +171,6 @@ final class StandbyIT {
         Supplier<String> logs = () -> "seed " + seed + "\n" + before.said() + "\n--- successor\n" + successor.said();
         List<Streams.Told> told = assertDoesNotThrow(rest, logs);
         assertEquals(undisturbed, told.stream().map(Streams.Told::text).toList(), logs);
-        assertTrue(told.stream().anyMatch(Streams.Told::resumed), "all were over before");
         long pipelines = successor.errors().stream()
                 .filter(line -> line.contains("INFO  ready: "))
                 .count();
@@ -175,6 +187,7 @@ final class StandbyIT {
                     .forEach(stage ->
                             assertTrue(!stage.path("kernels").asString("").isEmpty(), stage::toString));
         }
+        return told.stream().anyMatch(Streams.Told::resumed);
     }
 
     private static String api(Program.Running coordinator) {
