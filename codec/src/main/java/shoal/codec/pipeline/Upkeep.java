@@ -230,9 +230,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
     public String awaited() {
-        return job == null || job.phase != Phase.LOADING || troubleUnable != null && !isAdvancing()
-                ? ""
-                : loads.describe(job.awaited);
+        boolean repeatsFailure =
+                trouble != null && (troubleUnable != null || troubleTooLarge != null) && !isAdvancing();
+        return job == null || job.phase != Phase.LOADING || repeatsFailure ? "" : loads.describe(job.awaited);
     }
 
     /** When the work on the next route last made progress: bytes came, layers were opened, or a stage computed. */

@@ -46,6 +46,9 @@ final class Admissions {
 
         String told = "";
 
+        /** How long its model was stuck between the attempts to load it. */
+        long stuckNanos;
+
         Hold(ResidencyInput.Acquire wish, long sinceNanos) {
             this.wish = wish;
             this.sinceNanos = sinceNanos;
@@ -131,7 +134,7 @@ final class Admissions {
             } else if (load != null
                     && !load.leaving()
                     && load.edition().equals(model.edition())
-                    && isOpen(load, swarm, nowNanos)) {
+                    && (isOpen(load, swarm) || hasGivenUp(hold, nowNanos))) {
                 List<NodeId> serving = swarm.serving(load);
                 NodeId at = serving.isEmpty()
                         ? self
@@ -194,8 +197,10 @@ final class Admissions {
         }
         if (!mayGetRoom && runner.state().isTrouble()) {
             stuckSinceNanos.putIfAbsent(load.file(), nowNanos);
-        } else {
-            stuckSinceNanos.remove(load.file());
+        } else if (stuckSinceNanos.remove(load.file()) instanceof Long since) {
+            holds.values().stream()
+                    .filter(hold -> hold.wish.file().equals(load.file()))
+                    .forEach(hold -> hold.stuckNanos += nowNanos - Math.max(since, hold.sinceNanos));
         }
     }
 
@@ -206,10 +211,14 @@ final class Admissions {
                         && !swarm.reports().containsKey(leader);
     }
 
-    private boolean isOpen(Load load, SwarmPicture swarm, long nowNanos) {
-        return proven.contains(load.file())
-                || isServed(load, swarm)
-                || nowNanos - stuckSinceNanos.getOrDefault(load.file(), nowNanos) >= PATIENCE_NANOS;
+    private boolean isOpen(Load load, SwarmPicture swarm) {
+        return proven.contains(load.file()) || isServed(load, swarm);
+    }
+
+    /** The coordinator then tells the cause. It tries again each second, so the spells between its attempts add up. */
+    private boolean hasGivenUp(Hold hold, long nowNanos) {
+        return stuckSinceNanos.get(hold.wish.file()) instanceof Long since
+                && hold.stuckNanos + nowNanos - since >= PATIENCE_NANOS;
     }
 
     private void admit(Hold hold, NodeId at, boolean isChoice) {

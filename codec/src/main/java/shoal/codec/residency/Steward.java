@@ -39,6 +39,9 @@ final class Steward {
 
     private final Set<String> displaced = new LinkedHashSet<>();
 
+    /** For whom a model has left. Its size alone would let it return, and take the memory again before the other has loaded. */
+    private final Map<String, String> yieldsTo = new HashMap<>();
+
     /** A coordinator's first plan may have been made before it knew all nodes. */
     private final Map<String, Long> lacksSinceNanos = new HashMap<>();
 
@@ -78,6 +81,7 @@ final class Steward {
         before.values().forEach(this::tend);
         lineUp();
         lacksSinceNanos.keySet().retainAll(line);
+        yieldsTo.values().retainAll(line);
         line.stream().filter(this::lacksRoom).forEach(file -> lacksSinceNanos.putIfAbsent(file, nanos));
         if (plan.size() < before.size()) {
             settledNanos = nanos + SETTLE_NANOS;
@@ -158,6 +162,7 @@ final class Steward {
             if (load == null && fits(model, plan.values())) {
                 // A small model need not wait for the last answers of a large one.
                 if (!isClearing()
+                        && !yieldsTo.containsKey(model.file())
                         && (blocked == null
                                 || isSmall(model.file(), blocked)
                                         && plan.values().stream().anyMatch(Load::leaving))) {
@@ -242,7 +247,10 @@ final class Steward {
             victims(model).stream()
                     .min(Comparator.comparing(load -> isSmall(load.file(), model)))
                     .filter(load -> !isSmall(load.file(), model) || nowNanos >= settled + SETTLE_NANOS)
-                    .ifPresent(this::evict);
+                    .ifPresent(load -> {
+                        evict(load);
+                        yieldsTo.put(load.file(), model.file());
+                    });
         }
     }
 

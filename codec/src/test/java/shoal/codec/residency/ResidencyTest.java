@@ -15,6 +15,8 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
@@ -33,6 +35,7 @@ class ResidencyTest {
             simulation.drive(residency, new ResidencyInput.Tick(), this::carryOut);
     private final Set<String> loaded = new TreeSet<>();
     private final Map<Long, String> told = new HashMap<>();
+    private final Map<String, Long> runs = new HashMap<>();
     private Runner.State outcome = Runner.State.READY;
     private long requests;
 
@@ -40,8 +43,8 @@ class ResidencyTest {
         switch (effect) {
             case ResidencyEffect.Start task -> {
                 loaded.add(task.file());
-                machine.feed(new ResidencyInput.Ran(
-                        task.run(), new Runner(outcome, null, null, false, false, List.of(DESK), List.of(LAPTOP))));
+                runs.put(task.file(), task.run());
+                becomes(task.file(), outcome);
             }
             case ResidencyEffect.Stop order -> loaded.remove(order.file());
             case ResidencyEffect.Admit admit -> told.put(admit.request(), "admitted");
@@ -49,6 +52,11 @@ class ResidencyTest {
             case ResidencyEffect.Refuse(long request, String why) -> told.put(request, why);
             default -> {}
         }
+    }
+
+    private void becomes(String file, Runner.State state) {
+        machine.feed(new ResidencyInput.Ran(
+                runs.get(file), new Runner(state, null, null, false, false, List.of(DESK), List.of(LAPTOP))));
     }
 
     private static Loadable model(String name, long bytes) {
@@ -117,6 +125,48 @@ class ResidencyTest {
         simulation.runFor(Duration.ofSeconds(5));
         assertEquals("admitted", told.get(request));
         assertTrue(loaded.contains("a"));
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"STUCK", "LACKS_ROOM"})
+    void theFailuresOfALoadAddUpUntilARequestIsToldTheirCause(Runner.State failure) {
+        has(model("a", 80));
+        outcome = Runner.State.LOADING;
+        long request = ask("a");
+        for (int attempt = 0; attempt < 2; attempt++) {
+            becomes("a", failure);
+            simulation.runFor(Duration.ofSeconds(1));
+            becomes("a", Runner.State.LOADING);
+            simulation.runFor(Duration.ofMinutes(10));
+        }
+        long later = ask("a");
+        assertEquals("a is loading", told.get(request));
+
+        becomes("a", failure);
+        simulation.runFor(Duration.ofSeconds(2));
+
+        assertEquals("admitted", told.get(request));
+        assertNotEquals("admitted", told.get(later));
+    }
+
+    @Test
+    void aModelThatHasMadeRoomStaysOutWhileTheOtherLoads() {
+        has(model("a", 40), model("b", 40), model("embedder", 2));
+        long running = ask("a");
+        outcome = Runner.State.LACKS_ROOM;
+        long first = ask("b");
+        simulation.runFor(Duration.ofSeconds(5));
+        long second = ask("a");
+        machine.feed(new ResidencyInput.Release(running));
+        outcome = Runner.State.READY;
+
+        becomes("b", Runner.State.LOADING);
+
+        assertEquals("admitted", told.get(ask("embedder")));
+        simulation.runFor(Duration.ofMinutes(1));
+        assertEquals(Set.of("b", "embedder"), loaded);
+        becomes("b", Runner.State.READY);
+        assertEquals(List.of("admitted", "admitted"), List.of(told.get(first), told.get(second)));
     }
 
     @Test
