@@ -53,7 +53,7 @@ final class SliceSnapshots {
         }
         drafted = Math.clamp(room - wanted - pending, 0, drafted);
         List<Integer> lengths = Stream.concat(
-                        lasting.stream().limit(Math.min(wanted, room - pending - drafted)),
+                        lasting.stream().limit(Math.min(wanted, room)),
                         IntStream.range(end - pending, end + drafted).boxed())
                 .distinct()
                 .sorted()

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -55,5 +56,28 @@ class MovingTest {
 
     private static NodeId id(int number) {
         return new NodeId(Hash256.sha256(new byte[] {(byte) number}));
+    }
+
+    @Test
+    void leavesOutFasterNodesThatAreFarAway() throws Exception {
+        var candidates = IntStream.range(0, NODES)
+                .mapToObj(node -> new PlacementPlanner.Candidate(
+                        id(node),
+                        1L << 40,
+                        Set.of(),
+                        null,
+                        Collections.nCopies(NODES, node == 0 ? 21_000_000L : 20_000L)))
+                .toList();
+        var question = new PlacementPlanner.Question(
+                Collections.nCopies(NODES, 1L << 20),
+                candidates,
+                id(0),
+                (from, to) -> from.equals(to) ? 0 : 30_000_000,
+                1,
+                false);
+        PlacementPlan here =
+                PlacementPlanner.predict(question, new Placement(Collections.nCopies(NODES, List.of(id(0)))));
+
+        assertTrue(Moving.isWorth(question, here, SPREAD));
     }
 }

@@ -6,9 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Random;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -228,5 +232,32 @@ class RouteSearchTest {
         RouteSearch.Route one = world.search().best(1, false);
         assertNotNull(one);
         assertTrue(one.total() <= found.total(), "seed " + seed + ": one sequence looks at the total");
+    }
+
+    /** Each node has a second neighbour that is as near and slower, so the search has to break ties too. */
+    @Test
+    void tooManyNodesToTryAllAreVisitedFromNeighbourToNeighbour() {
+        int parts = 12;
+        var places = new ArrayList<>(IntStream.range(0, 2 * parts).boxed().toList());
+        Collections.shuffle(places, new Random(1));
+        int nodes = places.size();
+        var nanos = new long[nodes][parts];
+        var links = new long[nodes + 1][nodes + 1];
+        for (int from = 0; from <= nodes; from++) {
+            int stop = from == nodes ? parts : places.get(from) / 2;
+            for (int to = 0; to <= nodes; to++) {
+                int next = to == nodes ? parts : places.get(to) / 2;
+                links[from][to] = from == to ? 0 : next == (stop + 1) % (parts + 1) ? 1 : 1000;
+            }
+            if (from < nodes) {
+                Arrays.fill(nanos[from], 10 + 10L * (places.get(from) % 2));
+            }
+        }
+        long[] bytes = LongStream.generate(() -> 1).limit(parts).toArray();
+        long[] memory = LongStream.generate(() -> 1).limit(nodes).toArray();
+
+        RouteSearch.Route found = new RouteSearch(nanos, new long[nodes][parts], bytes, memory, links).best(1, false);
+
+        assertEquals(10 * parts + parts + 1, found.total());
     }
 }

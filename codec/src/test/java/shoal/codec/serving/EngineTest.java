@@ -284,4 +284,14 @@ class EngineTest extends PlainSurroundings {
     public boolean mayHaveInexactHelpers(Set<NodeId> nodes) {
         return isHelped;
     }
+
+    @Test
+    void theDisksAreAskedOnlyForAPromptThatCouldGainByThem() {
+        place(1);
+
+        submit(1, PrefixRestores.LEAST_GAIN);
+        assertEquals(List.of(), all(EngineEffect.RestorePrefix.class));
+        submit(2, PrefixRestores.LEAST_GAIN + 1);
+        assertEquals(1, all(EngineEffect.RestorePrefix.class).size());
+    }
 }
