@@ -332,7 +332,7 @@ public sealed interface Command {
         /** What a client is told whose answer may have used the file. */
         public static String apology(String file, NodeId node) {
             return Bounds.abridge(file, 100) + " is damaged on node " + node.toShortHex()
-                    + ", so this answer may be wrong. Ask again; the file is being repaired.";
+                    + " or was changed there, so this answer may be wrong. Ask again; a sound copy is fetched if there is one.";
         }
 
         @Override

@@ -114,6 +114,7 @@ record RoleVerticles(
                     new HoldersVerticle(quic, bus, profile, files, stages == null ? null : stages.experts())));
         }
         if (stages != null) {
+            stages.guardBy(files.integrity()::findOverwritten);
             all.add(new PrefixVerticle(computing, bus, profile, files));
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages).tracedBy(tracer)));
             all.add(new ShardLoaderVerticle(quic, bus, profile, files, stages.experts()));

@@ -7,7 +7,11 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -41,6 +45,9 @@ public final class Integrity {
 
     /** Files that the store has forgotten while they were in use. Their users still read these bytes. */
     private final List<StoreEntry> retired = new CopyOnWriteArrayList<>();
+
+    /** The files in use that other programs may write to, as they looked last. */
+    private final Map<StoreEntry, Fingerprint> exposed = new ConcurrentHashMap<>();
 
     private volatile Runnable dueListener = () -> {};
 
@@ -103,11 +110,50 @@ public final class Integrity {
     }
 
     private void use(StoreEntry entry, Bitfield pieces, Hash256 usedAs) {
+        boolean isForeign = !store.isOurs(entry);
         synchronized (entry) {
             entry.used.or(pieces.toBitSet());
             entry.usedAs = usedAs;
+            if (isForeign && entry.fingerprint != null) {
+                exposed.putIfAbsent(entry, entry.fingerprint);
+            }
         }
         dueListener.run();
+    }
+
+    /**
+     * Finds the files in use that were written over where they lie, as {@code cp} does. Their mappings have other bytes now, or none. It
+     * costs a look at each file's attributes, and hashes one only if these have changed.
+     *
+     * @return the roots under which they are loaded. Each is told once, and is published as damage too
+     */
+    public Set<Hash256> findOverwritten() {
+        var found = new HashSet<Hash256>();
+        exposed.forEach((entry, before) -> {
+            try {
+                Path path;
+                BitSet used;
+                synchronized (entry) {
+                    path = entry.path;
+                    used = (BitSet) entry.used.clone();
+                    if (!entry.channel.isOpen()) {
+                        exposed.remove(entry);
+                        return;
+                    }
+                }
+                Fingerprint now = Fingerprint.of(path);
+                if (now.fileKey().equals(before.fileKey()) && !now.equals(before)) {
+                    exposed.put(entry, now);
+                    if (isHeld(entry) && !hash(entry, used)) {
+                        exposed.remove(entry);
+                        found.add(entry.usedAs);
+                    }
+                }
+            } catch (IOException movedOrClosed) {
+                exposed.remove(entry); // A mapping keeps the bytes of a file that was moved or deleted.
+            }
+        });
+        return found;
     }
 
     /** Hashes some pieces in use that this process has not hashed yet. Returns false if there were none. */
@@ -167,9 +213,10 @@ public final class Integrity {
         return !notes.users(entry.usedAs).isEmpty();
     }
 
-    private void hash(StoreEntry entry, BitSet pieces) throws IOException {
+    /** Returns whether all are right. */
+    private boolean hash(StoreEntry entry, BitSet pieces) throws IOException {
         if (pieces.isEmpty()) {
-            return;
+            return true;
         }
         Pieces shape = entry.metainfo.pieces();
         int together = Math.clamp(RUN_BYTES / shape.pieceLength(), 1, pieces.cardinality());
@@ -193,7 +240,9 @@ public final class Integrity {
                     .stream()
                     .forEach(i -> wrong.clear(read.get(i)));
         }
+        boolean isSound = wrong.isEmpty();
         record(entry, pieces, wrong);
+        return isSound;
     }
 
     /** Returns false for a sector that the disk cannot read, and for a file that was cut short. */

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
@@ -40,7 +41,9 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.scrub.ScrubVerticle;
 import shoal.verticles.store.Damage;
 import shoal.verticles.store.FileHasher;
+import shoal.verticles.store.Integrity;
 import shoal.verticles.store.Rot;
+import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /** Stored files whose bytes change while their size and time stay. */
@@ -240,5 +243,25 @@ class RottenFileTest {
         Peer node = peer("node");
         fetch(node, FIRST_LAYERS);
         assertSound(node);
+    }
+
+    @Test
+    void aUsersFileInUseThatIsWrittenOverIsFoundOnceAndATouchedOneIsNot() throws IOException {
+        try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
+            Integrity integrity = store.integrity();
+            integrity.onDamage(found::add);
+            StoredFile file = store.adopt(usersCopy);
+            store.hold(file.piecesRoot(), "a stage");
+            integrity.use(file.piecesRoot(), file.verified());
+
+            Files.setLastModifiedTime(usersCopy, FileTime.fromMillis(1000));
+            store.sweep();
+            assertEquals(Set.of(), integrity.findOverwritten());
+
+            Files.write(usersCopy, Arrays.copyOf(bytes, IN_FIRST_LAYERS));
+            assertEquals(Set.of(file.piecesRoot()), integrity.findOverwritten());
+            assertTrue(found.remove().wasInUse());
+            assertEquals(Set.of(), integrity.findOverwritten());
+        }
     }
 }

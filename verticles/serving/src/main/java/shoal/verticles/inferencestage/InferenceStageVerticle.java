@@ -702,10 +702,14 @@ public final class InferenceStageVerticle extends VerticleBase {
     private <T> Future<T> compute(Member member, Callable<T> task) {
         slices.workBegins();
         WorkReports.Work work = reports.begin(member.task(), member.coordinator());
-        return compute.run(task).andThen(_ -> {
-            work.end();
-            slices.workEnds();
-        });
+        return compute.run(() -> {
+                    host.requireSound(member.stage().stage());
+                    return task.call();
+                })
+                .andThen(_ -> {
+                    work.end();
+                    slices.workEnds();
+                });
     }
 
     private void work(BatchHead head, int stage, Runnable done, Task task) {
@@ -787,6 +791,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             // A new epoch ends the prefix cache, which is lost too. Each sequence is then computed again.
             case CacheLostException lost -> lost.isNews() ? ErrorCode.LOST : ErrorCode.NOT_FOUND;
             case ContextExceededException _ -> ErrorCode.CONTEXT;
+            case CommandException refusal when refusal.code() == ErrorCode.DAMAGED -> ErrorCode.DAMAGED;
             default -> ErrorCode.INTERNAL;
         };
     }

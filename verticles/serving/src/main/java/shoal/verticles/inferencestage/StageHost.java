@@ -10,9 +10,11 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -91,6 +93,8 @@ public final class StageHost implements AutoCloseable {
 
     /** Replaced, never changed: it is read on event loops, which must not wait for a thread that opens a stage. */
     private volatile List<Open> open = List.of();
+
+    private volatile OverwriteGuard guard = new OverwriteGuard(Set::of);
 
     /** Stages of which the first layers are here. Replaced, never changed. */
     private volatile List<Open> arriving = List.of();
@@ -647,6 +651,19 @@ public final class StageHost implements AutoCloseable {
                 held);
     }
 
+    /** Call it before a stage is opened. @param overwritten as for {@link OverwriteGuard} */
+    public void guardBy(Supplier<Set<Hash256>> overwritten) {
+        guard = new OverwriteGuard(overwritten);
+    }
+
+    /** Call it on the computing thread, before the stage computes. */
+    void requireSound(Stage stage) {
+        if (!guard.isSound(stage, this::usable)) {
+            throw new CommandException(
+                    ErrorCode.DAMAGED, "the model's file was changed while it was loaded. Pull it again.");
+        }
+    }
+
     boolean hasStages() {
         return !open.isEmpty();
     }
@@ -657,6 +674,7 @@ public final class StageHost implements AutoCloseable {
         List<Open> all = open.stream().filter(Open::isResident).toList();
         if (book != null && !all.isEmpty()) {
             Open chosen = all.get(measuredNext++ % all.size());
+            requireSound(chosen.stage());
             note(chosen, StageSpeed.tokenNanos(chosen.stage()));
             book.keep(System.nanoTime());
         }
@@ -675,6 +693,7 @@ public final class StageHost implements AutoCloseable {
     void warmGroup() {
         Stage cold = withColdGroup();
         if (cold != null) {
+            requireSound(cold);
             StageSpeed.tokenNanos(cold);
         }
     }

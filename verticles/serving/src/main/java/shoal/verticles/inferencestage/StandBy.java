@@ -128,6 +128,7 @@ final class StandBy {
                     long begun = System.nanoTime();
                     if (host.find(wish.infoHash(), wish.layers())
                             == stage) { // It may have been closed while this waited.
+                        host.requireSound(stage);
                         DryRun.of(() -> run(runs, wish, number, position, count));
                     }
                     return System.nanoTime() - begun;
