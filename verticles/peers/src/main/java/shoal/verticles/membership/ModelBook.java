@@ -37,6 +37,7 @@ public final class ModelBook {
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
     private volatile ModelList list;
+    private boolean isSaved = true;
 
     ModelBook(SwarmBook book, Path store) throws IOException {
         this.book = book;
@@ -139,7 +140,7 @@ public final class ModelBook {
 
     /** As {@link ModelList#stampFor}, by the swarm's clock. */
     public long stampFor(String name) {
-        return list.stampFor(name, book.clock().millis());
+        return list.stampFor(name, book.stampMillis());
     }
 
     /** Makes a change of this machine. It blocks. */
@@ -158,14 +159,33 @@ public final class ModelBook {
             return;
         }
         Bounds.requireRange("bytes of the list of models", merged.toBytes().length, 0, ModelList.MAX_BYTES);
+        for (ModelEntry entry : list.listed()) {
+            merged.find(entry.name())
+                    .filter(later -> !later.file().equals(entry.file()))
+                    .ifPresent(later -> LOG.info(
+                            "{} is {} by a change of {}",
+                            entry.name(),
+                            later.isListed() ? "replaced" : "removed",
+                            Instant.ofEpochMilli(later.stamp())));
+        }
         try {
             write(store, merged);
+            isSaved = true;
         } catch (IOException full) {
             // A removal must take effect on a full disk above all.
+            isSaved = false;
             LOG.warn("the swarm's new list of models holds, but was not saved: {}", full.getMessage());
         }
         list = merged;
         listeners.forEach(Runnable::run);
+    }
+
+    /** Writes the list if a full disk has kept its last change from being saved. It blocks. */
+    public synchronized void save() throws IOException {
+        if (!isSaved && book.right() != Right.GUEST) {
+            write(store, list);
+            isSaved = true;
+        }
     }
 
     /** Has the list, and the machine's notes on its models. */

@@ -40,7 +40,7 @@ public final class SwarmBook {
     private final Identity machine;
     private final Membership membership;
 
-    private final SwarmClock clock = new SwarmClock();
+    private final SwarmClock clock;
     private final ModelBook models;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
@@ -51,6 +51,7 @@ public final class SwarmBook {
     private SwarmBook(Path store, SwarmFile file) throws IOException {
         this.store = store;
         this.file = file;
+        clock = new SwarmClock(store);
         roster = Roster.open(file.roster(), file.owner());
         membership = Membership.open(file.membership(), file.owner());
         Identity key = machineKey(store);
@@ -159,6 +160,10 @@ public final class SwarmBook {
         return membership.right() == Right.COORDINATE;
     }
 
+    public Path store() {
+        return store;
+    }
+
     public NodeId machine() {
         return machine.nodeId();
     }
@@ -179,6 +184,11 @@ public final class SwarmBook {
 
     public InstantSource clock() {
         return clock;
+    }
+
+    /** As {@link SwarmClock#stampMillis}. */
+    long stampMillis() {
+        return clock.stampMillis();
     }
 
     /** Calls the listener after each change, on the thread that made it, until the returned action is run. */

@@ -30,6 +30,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
+import shoal.codec.models.ModelEntry;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
@@ -270,5 +271,31 @@ final class MembershipTest {
                     assertThrows(IOException.class, () -> SwarmBook.open(store)).getMessage();
             assertTrue(said.contains("swarm.json cannot be used") && said.contains("Restore it"), said);
         }
+    }
+
+    @Test
+    void aClockThatWasAheadStampsNoChangeInTheFutureAfterARestart() {
+        long now = System.currentTimeMillis();
+        long day = Duration.ofDays(1).toMillis();
+        new SwarmClock(directory).follow((now - day) / 1000);
+
+        var restarted = new SwarmClock(directory);
+
+        assertEquals(now - day, restarted.stampMillis(), day / 10.0);
+        assertEquals(now, restarted.millis(), day / 10.0);
+        restarted.follow(System.currentTimeMillis() / 1000);
+        assertEquals(now, new SwarmClock(directory).stampMillis(), day / 10.0);
+    }
+
+    @Test
+    void aRemovalThatTheDiskHasRefusedIsSavedLater() throws IOException {
+        Path store = directory.resolve("owner");
+        Path obstacle = Files.createFile(store.resolve("models"));
+        owner.book.models().put(ModelEntry.tombstone("gone", 1, ModelEntry.State.REMOVED));
+        Files.delete(obstacle);
+
+        owner.book.models().save();
+
+        assertTrue(ModelBook.read(store).find("gone").isPresent());
     }
 }

@@ -138,6 +138,11 @@ final class DiskKeeper {
                 done &= !pulling.contains(ModelName.plain(claim.name())) && attempt(() -> free(claim, list));
             }
         }
+        // What has just been freed may be the room that the list needs.
+        done &= attempt(() -> {
+            host.book().models().save();
+            return true;
+        });
         return done;
     }
 

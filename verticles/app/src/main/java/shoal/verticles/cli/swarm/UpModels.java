@@ -2,6 +2,7 @@ package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -78,9 +79,15 @@ final class UpModels {
             if (!list.stillHas(name, preset)) {
                 continue;
             }
-            given.put(name, preset);
             Path link = SeedLinks.place(settings.store(), name);
             String unfinished = Files.exists(link) ? null : SeedLinks.unfinished(settings.store(), name);
+            if (unfinished == null && Files.notExists(link, LinkOption.NOFOLLOW_LINKS)) {
+                // A removal has taken the link, and a full disk has kept the list from saying so.
+                System.err.println(
+                        "The swarm starts without " + name + ", which is gone. shoal up MODEL names it again.");
+                continue;
+            }
+            given.put(name, preset);
             if (unfinished == null && !Files.exists(link)) {
                 throw new ProfileException(
                         "the swarm's model " + name + " was moved or deleted. Name it again: shoal up MODEL");
