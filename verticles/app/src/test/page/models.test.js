@@ -97,13 +97,13 @@ test("a pull tells why it fails, or its progress, also after a reload", async ()
 });
 
 test("a model loads when it is asked, and is unloaded and deleted", async () => {
-  await page.getByText("stories is not loaded.").waitFor();
+  await page.getByText("stories.gguf is not loaded.").waitFor();
   assert.ok(await page.locator("#problem").isHidden());
   await ask();
   await page.locator("#summary", { hasText: /^8 layers/ }).waitFor();
   await press("Models");
   await press(/^Unload/);
-  await page.getByText("stories is not loaded.").waitFor();
+  await page.getByText("stories.gguf is not loaded.").waitFor();
   page.once("dialog", (dialog) => dialog.accept());
   await press(/^Delete .*stories/);
   await page.getByText("No model is loaded.").waitFor();

@@ -274,7 +274,7 @@ test("the page is accessible in light and dark, and fits a phone", async () => {
 });
 
 test("another model is chosen, and tells when its context is full", async () => {
-  await page.getByLabel("Model", { exact: true }).selectOption({ label: "stories" });
+  await page.getByLabel("Model", { exact: true }).selectOption({ label: "stories.gguf" });
 
   await button("New chat").click();
   await ask("Once upon a time ".repeat(200));

@@ -20,8 +20,5 @@ export const dotted = (...facts) => facts.filter(Boolean).join(" · ");
 export const sentence = (text) =>
   text.replace(/^[a-z](?=[a-z]*,? )/, (first) => first.toUpperCase()) + (/[.?]$/.test(text) ? "" : ".");
 
-/** @param {string} id */
-export const modelName = (id) => id.replace(/^.*\/(?=.)|\.gguf$/gi, "");
-
 /** @param {number} share 0 to 1 */
 export const percent = (share) => `${Math.round(100 * share)} %`;

@@ -2,7 +2,6 @@
 
 import { lookUp, repeat } from "./api.js";
 import { byId, element, update } from "./dom.js";
-import { modelName } from "./format.js";
 import { chats } from "./reply.js";
 import { load, save } from "./storage.js";
 
@@ -90,10 +89,9 @@ function show() {
     .filter(writes)
     .map(({ id }) => id)
     .sort((a, b) => a.localeCompare(b));
-  const isAmbiguous = new Set(names.map(modelName)).size < names.length;
   update(
     picker,
-    names.map((id) => element("option", { value: id }, isAmbiguous ? id : modelName(id))),
+    names.map((id) => element("option", { value: id }, id)),
   );
   picker.hidden = !chosen;
   if (chosen && picker.value !== chosen.id) picker.value = chosen.id;
@@ -109,7 +107,7 @@ function show() {
 function hint(model) {
   if (!model && !store && !models.length) return "No model is known yet.";
   if (!model) return models.length ? "No model here writes text." : "This swarm has no model yet.";
-  const name = modelName(model.id);
+  const name = model.id;
   if (!model.takesRequests) return `${name} is not ready yet.`;
   if (!chats(model)) return `${name} has no chat template, so it continues your text. Try "Once upon a time".`;
   return `${name} ${model.state === NOT_LOADED ? "loads when you ask" : "answers"}. Conversations are kept in this browser.`;

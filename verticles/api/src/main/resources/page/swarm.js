@@ -1,7 +1,7 @@
 // The swarm's panel: the ring, and a card for each machine.
 
 import { byId, element, update } from "./dom.js";
-import { bytes, counted, dotted, modelName, percent, rounded, sentence } from "./format.js";
+import { bytes, counted, dotted, percent, rounded, sentence } from "./format.js";
 import { ring } from "./ring.js";
 
 /** @import { Experts, Group, Layers, Machine, Member, Swarm, Transfer } from "./feed.js" */
@@ -48,7 +48,7 @@ export function showNoPipeline(model) {
   byId("summary", HTMLElement).textContent = model
     ? model.reason
       ? sentence(model.reason)
-      : `${modelName(model.id)} is ${model.state}.`
+      : `${model.id} is ${model.state}.`
     : "No model is loaded.";
 }
 

@@ -2,7 +2,7 @@
 
 import { ask } from "./api.js";
 import { byId, element, update } from "./dom.js";
-import { bytes, modelName } from "./format.js";
+import { bytes } from "./format.js";
 import { load, save } from "./storage.js";
 import { TabView } from "./tabview.js";
 
@@ -80,7 +80,7 @@ function show() {
   byId("tab-joined", HTMLElement).hidden = !joined;
   if (chosen) {
     const size = chosen.meta ? ` (${bytes(chosen.meta.size)})` : "";
-    offer.textContent = `Keep a copy of ${modelName(chosen.id)}${size} in this browser, and hand it on to other tabs and nodes. Peers see this device's address.`;
+    offer.textContent = `Keep a copy of ${chosen.id}${size} in this browser, and hand it on to other tabs and nodes. Peers see this device's address.`;
   }
   const stats = joined?.swarm.getStats();
   /** @type {(keyof typeof ACTIONS | false)[]} */

@@ -186,6 +186,7 @@ final class NamesTest {
         "./tuned/, 200",
         "butler:latest, 200",
         "butler:7b, 404",
+        "hf.co/other/Small-1B-GGUF:Q4_K_M, 404",
         "hf.co/who/Small-1B-GGUF:Q8_0, 404",
         "/, 404",
         "late:1b, 503",
@@ -210,6 +211,18 @@ final class NamesTest {
                     GIVEN,
                     ask("localhost", "/v1/models/" + path, "").body.path("id").asString(""));
         }
+    }
+
+    @Test
+    void ollamasListHasTagsAndAShortNameIsNoGuess() {
+        presets = Map.of(FILE, ModelPreset.NONE, "Small-1B.Q8_0.gguf", ModelPreset.NONE);
+
+        assertTrue(ask("localhost", "/api/tags", "")
+                .body
+                .findValuesAsString("name")
+                .contains(FILE + ":latest"));
+        assertEquals(200, show(FILE + ":latest").status);
+        assertTrue(show("small-1b").body.toString().contains("may mean"));
     }
 
     @Test

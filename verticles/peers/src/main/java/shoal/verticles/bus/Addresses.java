@@ -103,6 +103,9 @@ public final class Addresses {
     /** A machine answers with the JSON of {@code /v1/shoal/models}. The question is whether the client could change them. */
     public static final Ask<Boolean, String> LIST_MODELS = new Ask<>("local.list-models");
 
+    /** A machine answers why no member has the files of the model with this file name any more; with "" as long as one may. */
+    public static final Ask<String, String> WHY_LOST = new Ask<>("local.why-lost");
+
     /** A machine answers with the only layers of this pieces root that each member's disk allows; one with room for all is left out. */
     public static final Ask<Hash256, Map<NodeId, List<LayerRange>>> DISK_LIMITS = new Ask<>("local.disk-limits");
 

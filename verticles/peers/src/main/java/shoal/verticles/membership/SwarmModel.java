@@ -1,8 +1,11 @@
 package shoal.verticles.membership;
 
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.models.ModelList;
 import shoal.codec.wire.Frame;
@@ -26,14 +29,21 @@ public record SwarmModel(
 
         Local.@Nullable ModelFacts facts,
         Instant modified,
-        boolean kept) {
+        boolean kept)
+        implements ModelName.Named {
     /** What its coordinators call it. A set of parts goes by its joined name. */
     public String servedFile() {
         return Objects.requireNonNullElse(SplitSet.joinedName(file), file);
     }
 
-    /** What it is listed under. */
+    @Override
     public String name() {
         return ModelList.nameOf(file, preset);
+    }
+
+    @Override
+    public List<String> otherNames() {
+        return Stream.concat(Stream.of(file, servedFile()), preset.names().stream())
+                .toList();
     }
 }

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import shoal.codec.base.ModelName;
 import shoal.codec.residency.ModelState;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.ModelCard;
@@ -98,8 +99,8 @@ record OllamaModels(ModelRouter models) {
     private ObjectNode entry(ModelCard card) {
         Local.ModelFacts facts = card.facts();
         ObjectNode entry = Replies.object()
-                .put("name", card.name())
-                .put("model", card.name())
+                .put("name", ModelName.tagged(card.name()))
+                .put("model", ModelName.tagged(card.name()))
                 .put(
                         "modified_at",
                         models.stored(card.file())

@@ -1,8 +1,8 @@
 package shoal.verticles.api.routing;
 
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.wire.ModelPreset;
@@ -18,7 +18,8 @@ import tools.jackson.databind.node.ObjectNode;
  * @param file the name by which coordinators know it, in every version
  * @param accepting whether requests are taken: it is ready, or they wait for a failover
  */
-public record ModelCard(String file, boolean ready, boolean accepting, Local.ModelFacts facts, ModelPreset preset) {
+public record ModelCard(String file, boolean ready, boolean accepting, Local.ModelFacts facts, ModelPreset preset)
+        implements ModelName.Named {
     private static final Local.ModelFacts UNKNOWN = new Local.ModelFacts("", 0, "", "", 0, 0, 0, "", List.of());
 
     /** Of one of the swarm's models, of which no coordinator tells. */
@@ -57,9 +58,14 @@ public record ModelCard(String file, boolean ready, boolean accepting, Local.Mod
                 preset);
     }
 
-    /** What it is listed under. */
+    @Override
     public String name() {
         return preset.names().isEmpty() ? file : preset.names().getFirst();
+    }
+
+    @Override
+    public List<String> otherNames() {
+        return Stream.concat(Stream.of(file), preset.names().stream()).toList();
     }
 
     /** Gives a request the sampling parameters of the preset that the coordinator does not apply itself. */
@@ -149,35 +155,5 @@ public record ModelCard(String file, boolean ready, boolean accepting, Local.Mod
 
     public boolean sees() {
         return facts.capabilities().contains("vision");
-    }
-
-    /** Whether a name is one that the model was given as, with whatever secrets it had. */
-    boolean isCalled(String asked) {
-        String shown = ModelName.withoutSecrets(asked);
-        return preset.names().stream().anyMatch(name -> ModelName.areSame(name, shown));
-    }
-
-    /** Whether a name means this model's file, apart from letter case, the hub's owner, {@code :latest}, the file's ending and its type. */
-    boolean resembles(String asked) {
-        return resembles(file, asked);
-    }
-
-    /** The same for the names that it was given as. A path may have any folders before it. */
-    boolean resemblesGiven(String asked) {
-        String end = ModelName.withoutFolders(ModelName.withoutSecrets(asked));
-        return !end.isEmpty() && preset.names().stream().anyMatch(name -> resembles(name, end));
-    }
-
-    private static boolean resembles(String name, String asked) {
-        String own = plain(name);
-        String wanted = plain(asked);
-        return own.startsWith(wanted) && own.substring(wanted.length()).matches("([-._](i?q\\d\\w*|b?f16|f32|mxfp4))?");
-    }
-
-    private static String plain(String name) {
-        return name.substring(name.lastIndexOf('/') + 1)
-                .toLowerCase(Locale.ROOT)
-                .replaceAll("[.-]gguf|:latest$", "")
-                .replace(':', '-');
     }
 }

@@ -19,6 +19,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
+import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.MachineNames;
 import shoal.codec.residency.ModelState;
@@ -187,7 +188,7 @@ public final class ModelRouter {
                         : demand.acquire(request, body, model, this::spell).compose(replica -> {
                             everStored.add(model.file());
                             replica.ifPresent(id -> request.put(REPLICA, id));
-                            return loaded(model);
+                            return loaded(model).compose(demand::requireFiles);
                         }));
     }
 
@@ -449,11 +450,7 @@ public final class ModelRouter {
 
     /** The file of the model that is listed under a name. Any other name stays as it is. */
     public String fileOf(String name) {
-        return stored().stream()
-                .filter(card -> card.preset().names().contains(name))
-                .map(ModelCard::file)
-                .findFirst()
-                .orElse(name);
+        return new ModelName(name).among(stored()).map(ModelCard::file).orElse(name);
     }
 
     /** Asks the other coordinators in turn, and completes with whether one of them answered the request. */
@@ -515,13 +512,16 @@ public final class ModelRouter {
     }
 
     private static Optional<ModelCard> meant(String name, List<ModelCard> cards) {
-        return Stream.<Predicate<ModelCard>>of(
-                        card -> card.file().equals(name) || card.name().equals(name),
-                        card -> card.isCalled(name),
-                        card -> card.resembles(name),
-                        card -> card.resemblesGiven(name))
-                .flatMap(matches -> cards.stream().filter(matches))
-                .findFirst();
+        List<ModelCard> found = new ModelName(name).candidates(cards);
+        if (found.size() > 1) {
+            throw ApiException.of(
+                    404, "model_not_found", "'" + name + "' may mean " + quoted(found, " or ") + "; name one of them");
+        }
+        return found.stream().findFirst();
+    }
+
+    private static String quoted(List<ModelCard> cards, String between) {
+        return cards.stream().map(each -> "'" + each.name() + "'").collect(Collectors.joining(between));
     }
 
     /** Without a roster, nobody knows which model a coordinator will have once it has found one. */
@@ -549,7 +549,6 @@ public final class ModelRouter {
     }
 
     private ApiException notServed(String name, List<ModelCard> served) {
-        String there = served.stream().map(each -> "'" + each.name() + "'").collect(Collectors.joining(", "));
         return ApiException.of(
                 404,
                 "model_not_found",
@@ -557,7 +556,7 @@ public final class ModelRouter {
                         + (served.isEmpty()
                                 ? "the swarm has none yet"
                                 : served.size() == 1 ? "served is " : "served are ")
-                        + there + (membership.loadsOnDemand() ? ". shoal pull adds a model" : ""));
+                        + quoted(served, ", ") + (membership.loadsOnDemand() ? ". shoal pull adds a model" : ""));
     }
 
     /** Lists the cluster's models, the own ones first. Another coordinator is told of these only, under their files' names. */

@@ -30,6 +30,7 @@ public final class OnDemand {
 
     private static final long POLL_MILLIS = 20;
     private static final int MOST_POLLS = 250;
+    private static final long LOOK_AT_FILES_MILLIS = 2000;
 
     private final CommandBus bus;
     private final boolean isOn;
@@ -91,16 +92,32 @@ public final class OnDemand {
             }
         });
         waiting.put(wish.request(), waiter);
+        long looks = request.vertx()
+                .setPeriodic(LOOK_AT_FILES_MILLIS, _ -> requireFiles(model).onFailure(waiter.admitted::tryFail));
         request.addEndHandler(_ -> {
+            request.vertx().cancelTimer(looks);
             silence.stop();
             waiting.remove(wish.request());
             bus.tell(Addresses.DEMAND, new ResidencyInput.Release(wish.request()));
         });
         bus.tell(Addresses.DEMAND, wish);
         return waiter.admitted.future().andThen(_ -> {
+            request.vertx().cancelTimer(looks);
             silence.stop();
             tellWhy(request, waiter);
         });
+    }
+
+    /** Fails for a model that is not ready and has lost its files. Its machines would wait for ever for one that has them. */
+    Future<ModelCard> requireFiles(ModelCard model) {
+        return model.ready()
+                ? Future.succeededFuture(model)
+                : bus.ask(Addresses.WHY_LOST, model.file())
+                        .otherwise("")
+                        .compose(why -> why.isEmpty()
+                                ? Future.succeededFuture(model)
+                                : Future.failedFuture(
+                                        ApiException.notReady(model.name() + " cannot be loaded: " + why)));
     }
 
     private static void tellWhy(RoutingContext request, Waiter waiter) {
@@ -115,10 +132,10 @@ public final class OnDemand {
             waiter.why = waiter.spell.apply(why);
         } else if (news instanceof ResidencyEffect.Admit(long request, NodeId at)
                 && waiting.remove(request) instanceof Waiter waiter) {
-            waiter.admitted.complete(Optional.ofNullable(at));
+            waiter.admitted.tryComplete(Optional.ofNullable(at));
         } else if (news instanceof ResidencyEffect.Refuse(long request, String why)
                 && waiting.remove(request) instanceof Waiter waiter) {
-            waiter.admitted.fail(ApiException.notReady(why));
+            waiter.admitted.tryFail(ApiException.notReady(why));
         }
     }
 
