@@ -139,7 +139,7 @@ public final class ApiVerticle extends VerticleBase {
     private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
         var bodies = new JsonBodies(vertx);
         var access = new Access(settings, key);
-        var proxy = new ProxyClient(vertx, endpoint, bus, profile);
+        var proxy = new ProxyClient(vertx, endpoint, bus, profile, membership.loadsOnDemand());
         var models = new ModelRouter(
                 bodies,
                 metrics,

@@ -26,7 +26,10 @@ public final class HomeNetwork {
         return own instanceof Inet4Address && !own.isLoopbackAddress() ? own : null;
     }
 
-    /** Waits until the machine has an address in a network, or the one that it is told to listen on. A service may start before it has. */
+    /**
+     * Waits until the machine has the address that it is told to listen on, since a service may start before it has. One that listens on
+     * all starts at once, and its {@link AddressWatch} finds the network when that comes.
+     */
     public static void await(MachineSettings settings, Duration timeout) throws IOException, InterruptedException {
         long until = System.nanoTime() + timeout.toNanos();
         for (boolean isFirst = true; !isUp(settings.profile()) && System.nanoTime() - until < 0; isFirst = false) {
@@ -38,9 +41,10 @@ public final class HomeNetwork {
     }
 
     private static boolean isUp(Profile profile) throws IOException {
-        InetAddress own = InetAddress.getByName(new OwnAddresses(profile).local());
-        return profile.quic().isLoopback()
-                || !own.isLoopbackAddress() && NetworkInterface.getByInetAddress(own) != null;
+        InetAddress wanted = InetAddress.getByName(profile.quic().host());
+        return wanted.isAnyLocalAddress()
+                || wanted.isLoopbackAddress()
+                || NetworkInterface.getByInetAddress(wanted) != null;
     }
 
     /** Listens for a few seconds. */

@@ -42,7 +42,7 @@ public final class SwarmView {
         this.page = page;
         peers = node.peers();
         bus = node.bus();
-        proxy = new ProxyClient(peers.vertx(), peers, node.bus(), node.profile());
+        proxy = new ProxyClient(peers.vertx(), peers, node.bus(), node.profile(), true);
         loop = peers.vertx().getOrCreateContext();
     }
 

@@ -78,6 +78,7 @@ public final class ProxyClient {
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
+    private final boolean hasRoster;
 
     private final Map<NodeId, Long> silentSince = new LinkedHashMap<>();
     private final Map<Asked, Future<Frame.OnDuty>> duties = new HashMap<>();
@@ -100,7 +101,8 @@ public final class ProxyClient {
     record Served(
             ModelCard card, Contact coordinator, String machine, boolean leads, String trouble, boolean takesJobs) {}
 
-    public ProxyClient(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile) {
+    public ProxyClient(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, boolean hasRoster) {
+        this.hasRoster = hasRoster;
 
         this.vertx = vertx;
         this.endpoint = endpoint;
@@ -366,7 +368,7 @@ public final class ProxyClient {
         return served.map(each -> each.card().file()).collect(Collectors.toSet());
     }
 
-    /** A lookup waits long for a machine that has just died, so the last list stands in for a slow one. */
+    /** A lookup waits long for a machine that has just died, so the last list stands in for a slow one. A member calls the machines of its roster anyway, and its lookup would not end before one of them answers. */
     private Future<List<Contact>> others() {
         Future<?> lookup = Coordinators.listed(bus, profile.cluster().name(), own())
                 .onSuccess(found -> listed = found.stream()
@@ -375,7 +377,7 @@ public final class ProxyClient {
                 .onSuccess(found -> found.forEach(endpoint::introduce))
                 .onFailure(failure -> LOG.debug("the DHT was not asked: {}", failure.getMessage()));
         return connected()
-                .compose(near -> (listed.isEmpty() && near.isEmpty()
+                .compose(near -> (listed.isEmpty() && near.isEmpty() && !hasRoster
                                 ? lookup
                                 : lookup.timeout(LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
                         .transform(_ -> {
