@@ -91,6 +91,10 @@ public record ModelEntry(
         return state == State.PULLED || state == State.NAMED;
     }
 
+    public boolean isCopy() {
+        return !source.equals(name);
+    }
+
     public ModelEntry withFiles(ModelFiles found) {
         return new ModelEntry(name, stamp, revision + 1, state, file, source, preset, withheld, found, sourcesFreed);
     }

@@ -1,5 +1,6 @@
 package shoal.verticles.hub;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -34,6 +35,7 @@ public final class ModelResolver {
     private final HubSettings settings;
     private final ResolveListener listener;
     private final Retries.Sleeper sleeper;
+    private final boolean takesRelativePaths;
 
     /**
      * A folder of safetensors on this machine.
@@ -54,9 +56,29 @@ public final class ModelResolver {
     }
 
     ModelResolver(Map<String, String> environment, ResolveListener listener, Retries.Sleeper sleeper) {
-        this.settings = new HubSettings(environment);
+        this(new HubSettings(environment), listener, sleeper, true);
+    }
+
+    private ModelResolver(
+            HubSettings settings, ResolveListener listener, Retries.Sleeper sleeper, boolean takesRelativePaths) {
+        this.settings = settings;
         this.listener = listener;
         this.sleeper = sleeper;
+        this.takesRelativePaths = takesRelativePaths;
+    }
+
+    /** For names that were typed in another process. What lies in this one's working directory means nothing to them. */
+    public static ModelResolver forClients(Map<String, String> environment, ResolveListener listener) {
+        return new ModelResolver(new HubSettings(environment), listener, Thread::sleep, false);
+    }
+
+    /** Whether the name is a short name or an address on the hub. */
+    public boolean isOnHub(String name) {
+        try {
+            return HubAddress.parse(Catalogue.expand(name), settings.endpoint()) != null;
+        } catch (MalformedException noModelThere) {
+            return false;
+        }
     }
 
     /** Whether the name is a web address that is not the hub's, which {@link #resolve} refuses. */
@@ -113,7 +135,8 @@ public final class ModelResolver {
 
     /** Whether a name means a file or folder of this machine by its path, perhaps with a type. */
     public static boolean isPath(String name) throws IOException {
-        return existing(name) != null || !name.contains("://") && isTaggedFolder(name);
+        int colon = name.lastIndexOf(':');
+        return onDisk(name) != null || colon > 0 && !name.contains("://") && onDisk(name.substring(0, colon)) != null;
     }
 
     /**
@@ -176,7 +199,7 @@ public final class ModelResolver {
                 .toList();
     }
 
-    private static boolean isTaggedFolder(String name) throws IOException {
+    private boolean isTaggedFolder(String name) throws IOException {
         int colon = name.lastIndexOf(':');
         return colon > 0 && existing(name.substring(0, colon)) != null;
     }
@@ -291,16 +314,29 @@ public final class ModelResolver {
         }
     }
 
-    private static @Nullable Path existing(String name) throws AccessDeniedException {
+    private @Nullable Path existing(String name) throws AccessDeniedException {
+        return takesRelativePaths || new File(name).isAbsolute() ? onDisk(name) : null;
+    }
+
+    /** A folder without a model hides no short name: a project may well be called gemma3. */
+    private static @Nullable Path onDisk(String name) throws AccessDeniedException {
         try {
             Path path = Home.path(name);
             path.getFileSystem().provider().checkAccess(path);
-            return name.isEmpty() ? null : path;
+            boolean isNamesake = Files.isDirectory(path)
+                    && Catalogue.find(name) != null
+                    && !hasWeights(path)
+                    && LibraryFolders.names(path).stream().map(path::resolve).noneMatch(ModelResolver::hasWeights);
+            return name.isEmpty() || isNamesake ? null : path;
         } catch (AccessDeniedException forbidden) {
             throw forbidden;
         } catch (IOException | InvalidPathException absent) {
             return null;
         }
+    }
+
+    private static boolean hasWeights(Path folder) {
+        return LibraryFolders.names(folder).stream().anyMatch(file -> file.matches("(?i).*\\.(gguf|safetensors)"));
     }
 
     private static boolean isGgufFile(Path local) {

@@ -58,6 +58,23 @@ class ModelResolverTest {
         hub.close();
     }
 
+    /** The module's own pom.xml lies in the working directory. */
+    @Test
+    void whatLiesBesideAMachineMeansNothingToItsClients() {
+        ModelResolver resolver = ModelResolver.forClients(environment, new ResolveListener() {
+            @Override
+            public void note(String line) {}
+
+            @Override
+            public void progress(String name, long done, long total) {}
+        });
+
+        String refusal = assertThrows(IOException.class, () -> resolver.resolve("pom.xml"))
+                .getMessage();
+
+        assertTrue(refusal.startsWith("pom.xml does not exist"), refusal);
+    }
+
     @Test
     void anAdapterBesideWholeWeightsIsNamed() throws IOException {
         hub.files.putAll(SmallCheckpoint.files(1));

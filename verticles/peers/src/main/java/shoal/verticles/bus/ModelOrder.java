@@ -15,7 +15,16 @@ public sealed interface ModelOrder {
     record Pull(String name, boolean isLocal, Predicate<Step> progress) implements ModelOrder {}
 
     /** @param total in bytes; 0 for a step without progress */
-    record Step(String status, long completed, long total) {}
+    record Step(String status, long completed, long total, boolean isNote) {
+        public Step(String status, long completed, long total) {
+            this(status, completed, total, false);
+        }
+
+        /** No progress, but something that the user is to read also where no progress is shown. */
+        public static Step note(String line) {
+            return new Step(line, 0, 0, true);
+        }
+    }
 
     /** @param sourcesOnly whether only the safetensors of its conversion go */
     record Delete(String name, boolean sourcesOnly) implements ModelOrder {}

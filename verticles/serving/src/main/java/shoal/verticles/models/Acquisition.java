@@ -44,7 +44,7 @@ final class Acquisition {
         this.pull = pull;
         this.origins = origins;
         this.promised = promised;
-        resolver = new ModelResolver(host.environment(), pull);
+        resolver = ModelResolver.forClients(host.environment(), pull);
         name = pull.note().name();
         file = ModelEntry.fileOf(name.shown(), pull.note().stamp());
     }

@@ -5,16 +5,16 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.ModelName;
 import shoal.codec.command.CommandException;
-import shoal.codec.gguf.SplitSet;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.ModelOrder;
-import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmModel;
 
@@ -40,28 +40,43 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
     private void pull(ModelOrder.Pull order, Survey before) throws IOException {
         PullName name = PullName.of(order.name(), order.isLocal());
         // A file of this machine may have changed since it was added, and an address's query is no part of its name.
-        SwarmModel listed = ModelResolver.isPath(name.typed()) || name.typed().contains("?")
+        SwarmModel listed = PullName.meansFile(name.typed())
+                        || !name.shown().equals(name.typed()) && name.typed().contains("?")
                 ? null
                 : find(name.shown()).orElse(null);
+        ModelEntry entry =
+                listed == null ? null : host.list().find(listed.name()).orElse(null);
         if (listed != null
                 && standing(listed.name(), before)
                         .map(now -> now.state() == Survey.State.READY)
-                        .orElse(true)) {
-            if (host.list().find(listed.name()).orElse(null) instanceof ModelEntry named
-                    && named.state() == ModelEntry.State.NAMED
-                    && named.files() != null
-                    && !named.withheld()) {
-                host.book().models().put(named.pulledAt(host.book().models().stampFor(named.name())));
+                        .orElse(true)
+                && (entry == null || !new UpdateCheck(host, line -> tell(order, line)).isOutdated(entry))) {
+            if (entry != null) {
+                confirm(entry, before, order);
             }
             deliver(listed.name(), before, order);
             return;
         }
+        follow(name, entry, before, order);
+    }
+
+    /** A new stamp makes a model of {@code up} stay, and wins over a removal on a machine that is out of reach. */
+    private void confirm(ModelEntry entry, Survey survey, ModelOrder.Pull order) throws IOException {
+        if (entry.isCopy()) {
+            tell(order, entry.name() + " is the swarm's copy of " + entry.source());
+        }
+        boolean isApart = !survey.machines().stream().allMatch(Survey.Seen::isOn);
+        if ((entry.state() == ModelEntry.State.NAMED || isApart) && entry.files() != null && !entry.withheld()) {
+            host.book().models().put(entry.pulledAt(host.book().models().stampFor(entry.name())));
+        }
+    }
+
+    /** Begins the pull unless a member runs it, and tells its steps. @param entry of the model that has the name now */
+    private void follow(PullName name, @Nullable ModelEntry entry, Survey before, ModelOrder.Pull order) {
         boolean isComing = standing(name.shown(), before)
                 .filter(now -> now.state() == Survey.State.PULLING)
                 .isPresent();
-        ModelEntry entry =
-                listed == null ? null : host.list().find(listed.name()).orElse(null);
-        if (!isComing && entry != null && !entry.source().equals(entry.name())) {
+        if (!isComing && entry != null && entry.isCopy()) {
             throw new CommandException(
                     ErrorCode.MALFORMED, entry.name() + " is a copy of " + entry.source() + ". Pull that.");
         }
@@ -85,6 +100,10 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
                             + " has ended: the model was removed, or another member could not get it. Pull it again."));
             switch (now.state()) {
                 case READY -> {
+                    if (weights(before, name).isPresent()
+                            && !weights(before, name).equals(weights(survey, name))) {
+                        tell(order, "this replaces the model that was called " + name.shown());
+                    }
                     deliver(name.shown(), survey, order);
                     return;
                 }
@@ -92,6 +111,14 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
                 case INCOMPLETE, FAILED -> throw new CommandException(name.shown() + ": " + now.reason());
             }
         }
+    }
+
+    private static Optional<Hash256> weights(Survey survey, PullName name) {
+        return survey.list().find(name.shown()).map(ModelEntry::files).map(ModelFiles::root);
+    }
+
+    private static void tell(ModelOrder.Pull order, String line) {
+        boolean _ = order.progress().test(ModelOrder.Step.note(line));
     }
 
     private void deliver(String name, Survey survey, ModelOrder.Pull order) {
@@ -164,16 +191,7 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
     }
 
     private Optional<SwarmModel> find(String name) {
-        List<SwarmModel> all = host.book().models().all();
-        return all.stream()
-                .filter(model -> ModelName.areSame(model.name(), name))
-                .findFirst()
-                .or(() -> all.stream()
-                        .filter(model -> Stream.concat(
-                                        Stream.of(model.file(), SplitSet.joinedName(model.file())),
-                                        model.preset().names().stream())
-                                .anyMatch(other -> other != null && ModelName.areSame(other, name)))
-                        .findFirst());
+        return new ModelName(name).among(host.book().models().all());
     }
 
     private static CommandException unknown(String name) {

@@ -353,8 +353,12 @@ final class ModelDisk {
     }
 
     private List<Path> linksTo(List<Path> files) throws IOException {
+        return linksTo(files, List.of(links, store.shardsDirectory(), book.namedLinks()));
+    }
+
+    static List<Path> linksTo(List<Path> files, List<Path> folders) throws IOException {
         var found = new ArrayList<Path>();
-        for (Path folder : List.of(links, store.shardsDirectory(), book.namedLinks())) {
+        for (Path folder : folders) {
             for (Path link : GgufListing.flat(folder).files().keySet()) {
                 for (Path file : files) {
                     // Where there are no symbolic links it is a hard one, which has a real path of its own.

@@ -99,6 +99,17 @@ final class ModelGossip {
             Blocking.await(
                     Future.<Void>future(done -> context.runOnContext(_ -> call().onComplete(_ -> done.complete()))));
         } while (!list.equals(book.models().list()));
+        return known(list);
+    }
+
+    /** What the other members have said last, without asking them. It blocks on the own disk. */
+    Survey lastSurvey() throws Exception {
+        ModelList list = book.models().list();
+        reports.put(book.machine(), own.call());
+        return known(list);
+    }
+
+    private Survey known(ModelList list) {
         return new Survey(
                 list,
                 book.roster().members().stream()

@@ -9,11 +9,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.models.Delivery;
+import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
@@ -28,6 +31,7 @@ import shoal.verticles.store.ShardStore;
 
 /** A machine's part in keeping the swarm's models. One event loop; what blocks runs on workers, or on threads that end with their work. */
 public final class ModelsVerticle extends VerticleBase {
+    private static final Logger LOG = LoggerFactory.getLogger(ModelsVerticle.class);
     private static final Backoff RETRIES = Backoff.of(Duration.ofMillis(100), Duration.ofSeconds(30));
 
     private final Peers peers;
@@ -101,42 +105,77 @@ public final class ModelsVerticle extends VerticleBase {
                 news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot()))
                         .onSuccess(again -> {
                             if (again) {
-                                wake();
+                                wake(gossip);
                             }
                         }));
-        bus.listen(Addresses.FILE_SEEDED, _ -> wake());
-        bus.listen(Addresses.FILE_GONE, _ -> wake());
+        bus.listen(Addresses.FILE_SEEDED, _ -> wake(gossip));
+        bus.answerLocally(Addresses.WHY_LOST, file -> onThread(() -> whyLost(file, gossip)));
+        bus.listen(Addresses.FILE_GONE, _ -> {
+            gossip.spread();
+            wake(gossip);
+        });
         bus.listen(Addresses.FILE_DAMAGED, _ -> {
+            gossip.spread();
             keeper.doubt();
-            wake();
+            wake(gossip);
         });
         stopListening = book.models()
                 .onChange(() -> context.runOnContext(_ -> {
                     gossip.spread();
                     keeper.doubt();
-                    wake();
+                    wake(gossip);
                 }));
         gossip.start();
-        wake();
+        wake(gossip);
     }
 
-    private void wake() {
+    /** The members are asked only to confirm it. A model of {@code up} is found by its name, whatever the list says of its files. */
+    private String whyLost(String file, ModelGossip gossip) throws Exception {
+        for (ModelEntry entry : host.list().listed()) {
+            if (entry.file().equals(file)
+                    && !book.roster().charter().models().contains(file)
+                    && entry.files() instanceof ModelFiles files
+                    && gossip.lastSurvey().isLost(files)
+                    && gossip.survey().isLost(files)) {
+                return Survey.LOST;
+            }
+        }
+        return "";
+    }
+
+    private void wake(ModelGossip gossip) {
         attempts = 0;
-        tidyLater();
+        tidyLater(gossip);
     }
 
     /** No timer runs once the disk is in order. */
-    private void tidyLater() {
+    private void tidyLater(ModelGossip gossip) {
         vertx.cancelTimer(timer);
         if (!stopped) {
             timer = vertx.setTimer(
                     TimeUnit.NANOSECONDS.toMillis(RETRIES.nanos(attempts++)),
-                    _ -> onThread(keeper::tidy).onSuccess(done -> {
-                        if (!done) {
-                            tidyLater();
+                    _ -> onThread(() -> listBrought(gossip) & keeper.tidy()).onComplete(done -> {
+                        if (done.failed()) {
+                            LOG.warn("the models' files are not in order yet: {}", Host.reason(done.cause()));
+                        }
+                        if (done.failed() || !done.result()) {
+                            tidyLater(gossip);
                         }
                     }));
         }
+    }
+
+    /** Returns false while no other member has told which names are taken. */
+    private synchronized boolean listBrought(ModelGossip gossip) throws IOException {
+        var change = new SwarmChange(book.store());
+        if (book.isOwner() || change.brought().isEmpty()) {
+            return true;
+        }
+        if (gossip.survey().machines().stream().filter(Survey.Seen::isOn).count() < 2) {
+            return false;
+        }
+        change.listBrought(book);
+        return true;
     }
 
     private <T> Future<T> onThread(Callable<T> work) {
@@ -145,7 +184,7 @@ public final class ModelsVerticle extends VerticleBase {
             try {
                 T value = work.call();
                 context.runOnContext(_ -> result.complete(value));
-            } catch (Exception failure) {
+            } catch (Exception | Error failure) {
                 if (!stopped) {
                     context.runOnContext(_ ->
                             result.fail(new CommandException(CommandException.codeOf(failure), Host.reason(failure))));

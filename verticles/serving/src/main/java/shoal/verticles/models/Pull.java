@@ -64,7 +64,7 @@ final class Pull implements ResolveListener {
                 host.disk().discard(written());
                 forget();
             }
-        } catch (IOException | RuntimeException failure) {
+        } catch (IOException | RuntimeException | Error failure) { // Its report must not stay at pulling.
             if (!stopped && !report.isOver(host.list())) {
                 LOG.info("{} was not pulled: {}", report.name(), Host.reason(failure));
                 report = new DiskReport.Pull(

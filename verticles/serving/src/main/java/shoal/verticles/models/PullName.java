@@ -1,5 +1,6 @@
 package shoal.verticles.models;
 
+import java.io.File;
 import java.io.IOException;
 import java.util.regex.Pattern;
 import shoal.codec.base.ModelName;
@@ -22,7 +23,7 @@ record PullName(String typed, String shown, boolean isLocal) {
 
     /** It blocks. @throws CommandException if this client may not pull it */
     static PullName of(String typed, boolean isLocal) throws IOException {
-        if (!isLocal && (PATH.matcher(typed).matches() || ModelResolver.isPath(typed))) {
+        if (!isLocal && PATH.matcher(typed).matches()) {
             throw new CommandException(
                     ErrorCode.NOT_ALLOWED, "only this machine's user may add its files. Run there: shoal pull PATH");
         }
@@ -33,11 +34,13 @@ record PullName(String typed, String shown, boolean isLocal) {
         }
         return new PullName(
                 typed,
-                checked(
-                        ModelResolver.isPath(typed)
-                                ? ModelName.withoutFolders(typed)
-                                : ModelName.withoutSecrets(typed)),
+                checked(meansFile(typed) ? ModelName.withoutFolders(typed) : ModelName.withoutSecrets(typed)),
                 isLocal);
+    }
+
+    /** Commands send a file's whole path. */
+    static boolean meansFile(String typed) throws IOException {
+        return new File(typed).isAbsolute() && ModelResolver.isPath(typed);
     }
 
     static String checked(String name) {

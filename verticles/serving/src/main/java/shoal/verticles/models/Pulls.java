@@ -63,12 +63,14 @@ final class Pulls {
         return pull;
     }
 
-    /** Deletes what the pulls wrote that the list has overtaken. Returns false while one of them has not noticed that yet. */
+    /** Deletes what the pulls wrote that the list has overtaken. Returns false while that has to wait for a pull that runs. */
     synchronized boolean endOvertaken() throws IOException {
         boolean done = true;
         for (Pull pull : all.values()) {
             if (pull.report().isOver(host.list())) {
-                if (pull.isRunning()) {
+                // Another pull may need the same files, as two types of one checkpoint do.
+                if (pull.isRunning()
+                        || !pull.written().isEmpty() && !runningNames().isEmpty()) {
                     done = false;
                 } else {
                     host.disk().discard(pull.written());

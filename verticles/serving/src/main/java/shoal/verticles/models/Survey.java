@@ -17,6 +17,9 @@ import shoal.verticles.membership.ModelBook;
 
 /** What the members have said of their disks, in the roster's order, and what follows from it. */
 record Survey(ModelList list, List<Seen> machines) {
+    static final String LOST =
+            "its files were changed, moved or deleted, or their machine has left the swarm. Pull it again.";
+
     record Seen(Member member, boolean isOn, DiskReport report) {}
 
     record Running(Seen machine, DiskReport.Pull pull) {}
@@ -106,12 +109,15 @@ record Survey(ModelList list, List<Seen> machines) {
         }
         return owed > 0
                 ? new Standing(State.PULLING, whySharesTakeTime(files), Math.max(0, size - owed), size, List.of())
-                : new Standing(
-                        State.INCOMPLETE,
-                        "its files were moved or deleted, or their machine has left the swarm. Pull it again.",
-                        0,
-                        size,
-                        List.of());
+                : new Standing(State.INCOMPLETE, LOST, 0, size, List.of());
+    }
+
+    /** Whether no machine can get these files, whichever are started. */
+    boolean isLost(ModelFiles files) {
+        Standing now = standing(files);
+        return files.origins().isEmpty()
+                && now.state() == State.INCOMPLETE
+                && now.missing().isEmpty();
     }
 
     private String whySharesTakeTime(ModelFiles files) {

@@ -80,6 +80,9 @@ final class ProgressLines {
     /** Clients keep one bar for each digest. A conversion has no hash until it ends, so the digest is the step's. */
     private static ObjectNode line(ModelOrder.Step step) {
         ObjectNode line = Replies.object().put("status", step.status());
+        if (step.isNote()) {
+            return line.put("note", true);
+        }
         return step.total() == 0
                 ? line
                 : line.put(

@@ -1,0 +1,161 @@
+package shoal.verticles.models;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.models.ModelList;
+import shoal.codec.wire.Frame;
+import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.membership.ModelBook;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+
+/**
+ * What becomes of a machine's models when it changes its swarm. The new one gets those that the user brings along, and no other: the
+ * store stops serving them, and deletes no whole file. All methods block.
+ *
+ * @param store of {@code up} or {@code join}
+ */
+public record SwarmChange(Path store) {
+    private Path note(String name) {
+        return store.resolve("models").resolve(name);
+    }
+
+    /** Where the files lie that this machine has fetched for its earlier swarms. */
+    public Path earlierFiles() {
+        return store.resolve("earlier-models");
+    }
+
+    /** Whether the store has had a swarm's models. */
+    public boolean hasHistory() {
+        return Files.exists(note("files.json"));
+    }
+
+    /** The next swarm gets these models, once this machine has heard which names are taken there. */
+    public void bring(List<ModelEntry> entries) throws IOException {
+        if (entries.isEmpty()) {
+            Files.deleteIfExists(note("brought"));
+        } else {
+            AtomicFile.write(
+                    note("brought"),
+                    ByteBuffer.wrap(new ModelList(entries).toBytes()),
+                    AtomicFile.Option.DURABLE,
+                    AtomicFile.Option.OWNER_ONLY);
+        }
+    }
+
+    List<ModelEntry> brought() throws IOException {
+        return Files.exists(note("brought"))
+                ? ModelList.parse(Files.readAllBytes(note("brought"))).entries()
+                : List.of();
+    }
+
+    /**
+     * Call it before each start, while no process has the store open.
+     *
+     * @param isNew whether the machine has just joined or founded this swarm. Earlier versions did not note whose files a store has
+     * @return whether files have moved to {@link #earlierFiles}
+     */
+    public boolean enter(NodeId owner, boolean isNew) throws IOException {
+        Path last = note("owner");
+        boolean isNoted = Files.exists(last);
+        if (isNoted && Files.readString(last).equals(owner.toHex())) {
+            return false;
+        }
+        boolean hasMoved = (isNoted || isNew) && withdraw();
+        Files.createDirectories(store.resolve("models"));
+        AtomicFile.write(last, owner.toHex(), AtomicFile.Option.DURABLE);
+        return hasMoved;
+    }
+
+    private boolean withdraw() throws IOException {
+        Files.deleteIfExists(note("pulls.json"));
+        Files.deleteIfExists(note("disks.json"));
+        if (!hasHistory()) {
+            return false;
+        }
+        Set<Hash256> staying = Stream.concat(brought().stream(), ModelBook.read(store).listed().stream())
+                .flatMap(entry -> Stream.ofNullable(entry.files()))
+                .flatMap(files -> files.all().stream())
+                .map(Frame.FileEntry::piecesRoot)
+                .collect(Collectors.toSet());
+        var claims = new Notes<>(note("files.json"), ModelDisk.Claim[].class);
+        boolean hasMoved = false;
+        try (ShardStore files = ShardStore.open(SwarmBook.files(store), BlockHasher.plain())) {
+            for (ModelDisk.Claim claim : claims.all()) {
+                if (!staying.contains(claim.root()) && !files.isUsersOwn(claim.root())) {
+                    hasMoved |= withdraw(claim, files);
+                }
+                // A model of the same name in the new swarm says nothing about this file.
+                claims.replace(claim::equals, new ModelDisk.Claim(claim.hash(), "", claim.paths()));
+            }
+        }
+        return hasMoved;
+    }
+
+    private boolean withdraw(ModelDisk.Claim claim, ShardStore files) throws IOException {
+        List<Path> folders =
+                List.of(ModelBook.pulledLinks(store), files.shardsDirectory(), ModelBook.namedLinks(store));
+        for (Path link : ModelDisk.linksTo(claim.files(), folders)) {
+            Files.delete(link);
+        }
+        StoredFile fetched = files.find(claim.root())
+                .filter(file -> file.isWhole() && files.ownBytes(claim.root()) > 0 && Files.exists(file.path()))
+                .orElse(null);
+        if (fetched != null) {
+            Path folder =
+                    Files.createDirectories(earlierFiles().resolve(claim.root().toShortHex()));
+            Files.move(fetched.path(), folder.resolve(fetched.metainfo().name()), StandardCopyOption.REPLACE_EXISTING);
+        }
+        files.remove(claim.root());
+        return fetched != null;
+    }
+
+    /** Lists what was brought. A name that the swarm has for another model gets this machine's name after it. */
+    void listBrought(SwarmBook book) throws IOException {
+        ModelBook models = book.models();
+        for (ModelEntry entry : brought()) {
+            if (entry.files() instanceof ModelFiles files) {
+                String name = entry.name();
+                ModelEntry there;
+                while ((there = models.list()
+                                        .find(name)
+                                        .filter(ModelEntry::isListed)
+                                        .orElse(null))
+                                != null
+                        && !isSame(there, entry)) {
+                    name = name.replaceFirst("(?i)(\\.gguf)?$", Matcher.quoteReplacement("-" + book.name()) + "$1");
+                }
+                if (there == null) {
+                    models.put(ModelEntry.of(
+                            name,
+                            models.stampFor(name),
+                            entry.isCopy() ? entry.source() : name,
+                            entry.preset(),
+                            files));
+                }
+            }
+        }
+        bring(List.of());
+    }
+
+    private static boolean isSame(ModelEntry one, ModelEntry other) {
+        return one.files() instanceof ModelFiles own
+                && other.files() instanceof ModelFiles files
+                && own.root().equals(files.root())
+                && one.preset().withNames(List.of()).equals(other.preset().withNames(List.of()));
+    }
+}
