@@ -476,6 +476,10 @@
             <systemPropertyVariables>
               <shoal.repository>${maven.multiModuleProjectDirectory}</shoal.repository>
             </systemPropertyVariables>
+            <!-- Each working directory is a machine of its own, and none is the developer's. -->
+            <environmentVariables>
+              <SHOAL_STORE>models_cache</SHOAL_STORE>
+            </environmentVariables>
           </configuration>
         </plugin>
         <!-- Tests of the finished jar, in processes of their own: after the package phase. -->
@@ -503,6 +507,9 @@
               <shoal.repository>${maven.multiModuleProjectDirectory}</shoal.repository>
               <shoal.jar>${maven.multiModuleProjectDirectory}/shoal.jar</shoal.jar>
             </systemPropertyVariables>
+            <environmentVariables>
+              <SHOAL_STORE>models_cache</SHOAL_STORE>
+            </environmentVariables>
           </configuration>
         </plugin>
         <!-- Plants bugs in codec's machines, one at a time, and runs the quick tests on each: shoal test with the flag "mutants". -->

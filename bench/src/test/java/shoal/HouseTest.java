@@ -176,7 +176,8 @@ class HouseTest {
                 "codec.base",
                 "codec.command",
                 "verticles.identity");
-        may("verticles.cli.swarm", "codec.models");
+        may("verticles.cli.swarm", "codec.models", "verticles.models");
+        may("verticles.cli.machine", "codec.metainfo", "codec.models", "verticles.store");
         may("verticles.hub", "codec.models");
         may("verticles.membership", "codec.metainfo", "codec.models");
         may(
@@ -205,7 +206,7 @@ class HouseTest {
                 "verticles.peer",
                 "verticles.store",
                 "verticles.web");
-        may("verticles.swarm", "verticles.models");
+        may("verticles.swarm", "verticles.models", "codec.models");
         may("verticles.swarm", "verticles.coordinator.nodes", "verticles.coordinator.placement");
         may("verticles.models", "verticles.power");
         may("verticles.hub", "verticles.identity");

@@ -1,12 +1,16 @@
 package shoal.verticles.config;
 
+import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the store of a command that is given none. A checkout or a bare jar keeps it in the working directory. An installed Shoal is
- * called from any directory, so it keeps one store in the user's home.
+ * Finds the store of a command that is given none. A user's swarm lies in the home directory, so that commands find it from any
+ * folder. So does all else of an installed Shoal; a checkout or a bare jar keeps its roles and downloads in the working directory.
  *
  * @param workingDirectory where an existing {@value #NAME} is looked for
  */
@@ -18,6 +22,11 @@ public record DefaultStore(Map<String, String> environment, boolean isInstalled,
 
     /** The end of an option's help text. */
     public static final String HELP = "SHOAL_STORE, ~/.shoal when installed, or models_cache.";
+
+    public static final String MACHINE_HELP = "SHOAL_STORE, or ~/.shoal.";
+
+    /** In {@code ~/.shoal}, it has the path of a swarm's store that an earlier version has made in some working directory. */
+    private static final String POINTER = "swarm-store";
 
     /** {@code ./shoal package} links this property into the runtime of a package. */
     private static final String INSTALLED = "shoal.installed";
@@ -40,6 +49,53 @@ public record DefaultStore(Map<String, String> environment, boolean isInstalled,
         return home == null || Files.isDirectory(workingDirectory.resolve(NAME))
                 ? Path.of(NAME)
                 : home.resolve(".shoal");
+    }
+
+    /** The folder that has the stores of {@code up} and {@code join}. One that exists stays where it lies. */
+    public Path machineRoot() {
+        Path home = Home.of(environment).directory();
+        if (isNamed() || home == null) {
+            return root();
+        }
+        Path own = home.resolve(".shoal");
+        if (hasMachine(workingDirectory.resolve(NAME))) {
+            return workingDirectory.resolve(NAME);
+        }
+        return !hasMachine(own) && pointedAt(own) instanceof Path earlier && hasMachine(earlier) ? earlier : own;
+    }
+
+    /** Has other folders find the swarm that lies in the working directory. */
+    public void rememberMachineRoot() {
+        if (Home.of(environment).directory() instanceof Path home
+                && machineRoot().equals(workingDirectory.resolve(NAME))
+                && !isNamed()) {
+            Path own = home.resolve(".shoal");
+            Path here = machineRoot().toAbsolutePath();
+            try {
+                if (!here.equals(pointedAt(own))) {
+                    Files.writeString(Files.createDirectories(own).resolve(POINTER), here.toString());
+                }
+            } catch (IOException readOnly) {
+                // It is still found from its own folder.
+            }
+        }
+    }
+
+    private boolean isNamed() {
+        return !environment.getOrDefault(VARIABLE, "").isBlank();
+    }
+
+    private static boolean hasMachine(Path root) {
+        return Stream.of("up", "join", "swarm.json", "settings.json")
+                .anyMatch(name -> Files.exists(root.resolve(name)));
+    }
+
+    private static @Nullable Path pointedAt(Path own) {
+        try {
+            return Path.of(Files.readString(own.resolve(POINTER)));
+        } catch (IOException | InvalidPathException none) {
+            return null;
+        }
     }
 
     /**

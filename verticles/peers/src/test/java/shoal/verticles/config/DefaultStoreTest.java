@@ -41,6 +41,24 @@ class DefaultStoreTest {
     }
 
     @Test
+    void aSwarmIsFoundFromAnyFolderAndStaysWhereItLies(@TempDir Path home) throws IOException {
+        Map<String, String> environment = Map.of("HOME", home.toString());
+        var checkout = new DefaultStore(environment, false, workingDirectory);
+        var elsewhere = new DefaultStore(environment, false, home.resolve("Downloads"));
+        Path earlier = Files.createDirectories(workingDirectory.resolve("models_cache/shards"))
+                .getParent();
+        assertEquals(home.resolve(".shoal"), checkout.machineRoot());
+
+        Files.createDirectory(earlier.resolve("join"));
+        checkout.rememberMachineRoot();
+
+        assertEquals(earlier, checkout.machineRoot());
+        assertEquals(earlier, elsewhere.machineRoot());
+        Files.delete(earlier.resolve("join"));
+        assertEquals(home.resolve(".shoal"), elsewhere.machineRoot());
+    }
+
+    @Test
     void otherPathsMeanWhatTheySay() {
         for (String path : new String[] {"./models_cache", "models_cache2", "/models_cache", "a/models_cache"}) {
             ProfileReader reader = reader(store(true, "")).set("store.directory=" + path);

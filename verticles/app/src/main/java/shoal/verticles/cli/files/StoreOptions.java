@@ -27,15 +27,21 @@ final class StoreOptions {
 
     /** Whether no store is named and the default one has not been made yet. */
     boolean isAbsent() {
-        return config == null
-                && directory == null
-                && !Files.exists(StoredModels.of(System.getenv()).root());
+        StoredModels usual = StoredModels.of(System.getenv());
+        return isDefault() && !Files.exists(usual.root()) && usual.swarmStores().isEmpty();
+    }
+
+    private boolean isDefault() {
+        return config == null && directory == null;
     }
 
     /** The store, and those of the {@code up} and {@code join} in it. */
     List<StoreCatalog> catalogs() throws IOException {
-        var all = new ArrayList<>(List.of(catalog()));
-        for (Path node : new StoredModels(all.getFirst().root()).swarmStores()) {
+        StoredModels usual = StoredModels.of(System.getenv());
+        boolean hasOnlySwarms = isDefault() && !Files.exists(usual.root()) && !isAbsent();
+        StoreCatalog top = hasOnlySwarms ? StoreCatalog.absent(usual.root()) : catalog();
+        var all = new ArrayList<>(List.of(top));
+        for (Path node : (isDefault() ? usual : new StoredModels(top.root(), top.root())).swarmStores()) {
             all.add(StoreCatalog.open(node, node.resolve("shards")));
         }
         return all;

@@ -12,9 +12,10 @@ import shoal.verticles.config.DefaultStore;
 import shoal.verticles.store.StoreCatalog;
 
 /** The files of the default store and of the stores directly below it, as commands that take a model see them. */
-record StoredModels(Path root) {
+record StoredModels(Path root, Path machineRoot) {
     static StoredModels of(Map<String, String> environment) {
-        return new StoredModels(DefaultStore.of(environment).root());
+        DefaultStore store = DefaultStore.of(environment);
+        return new StoredModels(store.root(), store.machineRoot());
     }
 
     List<StoreCatalog.Item> items() throws IOException {
@@ -41,8 +42,8 @@ record StoredModels(Path root) {
     /** Returns the stores of the nodes that {@code up} and {@code join} run. */
     List<Path> swarmStores() {
         return Stream.concat(
-                        Stream.of(root).filter(own -> Files.exists(own.resolve("swarm.json"))),
-                        Stream.of("up", "join").map(root::resolve))
+                        Stream.of(machineRoot).filter(own -> Files.exists(own.resolve("swarm.json"))),
+                        Stream.of("up", "join").map(machineRoot::resolve))
                 .map(swarm -> swarm.resolve("node"))
                 .filter(Files::isDirectory)
                 .toList();

@@ -1,8 +1,10 @@
 package shoal.verticles.cli.machine;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
@@ -23,10 +25,10 @@ public record MachineStore(Path path, SwarmBook book) {
 
     /** The folder that the user has named, or the default one. */
     public static Path root(@Nullable Path named) {
-        return named == null ? DefaultStore.ofProcess().root() : named;
+        return named == null ? DefaultStore.ofProcess().machineRoot() : named;
     }
 
-    /** Prefers one that runs, and then the order of the commands. */
+    /** Prefers one that runs, then one with other machines, and then the order of the commands. */
     public static Optional<MachineStore> find(@Nullable Path named, String... commands) throws IOException {
         var places = new LinkedHashSet<Path>();
         if (named != null) {
@@ -38,6 +40,7 @@ public record MachineStore(Path path, SwarmBook book) {
                 places.add(DefaultStore.ofProcess().ofCommand(command)); // Earlier checkouts did not read SHOAL_STORE.
             }
         }
+        places.add(root(named).resolve(OWNER)); // A machine that was alone keeps its folder when it joins.
         places.add(root(named));
         var found = new ArrayList<MachineStore>();
         for (Path place : places) {
@@ -46,6 +49,10 @@ public record MachineStore(Path path, SwarmBook book) {
                     .filter(store -> place.equals(named) || List.of(commands).contains(store.command()))
                     .ifPresent(found::add);
         }
+        if (named == null && !found.isEmpty()) {
+            DefaultStore.ofProcess().rememberMachineRoot();
+        }
+        found.sort(Comparator.comparing(MachineStore::isAlone));
         for (MachineStore store : found) {
             if (store.isRunning()) {
                 return Optional.of(store);
@@ -56,14 +63,23 @@ public record MachineStore(Path path, SwarmBook book) {
 
     /** Where this command keeps its swarm, whether it has one yet or not. */
     public static Path of(@Nullable Path named, String command) throws IOException {
-        return find(named, command)
-                .map(MachineStore::path)
-                .orElse(named == null ? root(null).resolve(command) : named);
+        Path usual = root(named).resolve(command);
+        Path other = root(named).resolve(OWNER);
+        // A machine that was alone before it joined has its settings and files there, also after it has left.
+        boolean hasLeft = Files.notExists(usual)
+                && Files.exists(other)
+                && SwarmBook.open(other).isEmpty();
+        return find(named, command).map(MachineStore::path).orElse(named != null ? named : hasLeft ? other : usual);
     }
 
     /** The command that starts it. */
     public String command() {
         return book.isOwner() ? OWNER : MEMBER;
+    }
+
+    /** Whether it is a swarm of this machine alone, such as {@code shoal run} starts. */
+    public boolean isAlone() {
+        return book.isOwner() && book.roster().members().size() == 1;
     }
 
     public String swarmName() {
@@ -76,8 +92,7 @@ public record MachineStore(Path path, SwarmBook book) {
 
     public void requireRunning() throws IOException {
         if (!isRunning()) {
-            throw new IOException(
-                    "\"" + swarmName() + "\" does not run on this machine. Start it with: shoal " + command());
+            throw new IOException("Shoal does not run on this machine. Start it with: shoal " + command());
         }
     }
 

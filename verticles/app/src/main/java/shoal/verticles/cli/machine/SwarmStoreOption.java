@@ -13,7 +13,7 @@ public final class SwarmStoreOption {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "The store of shoal up or shoal join. Default: " + DefaultStore.HELP)
+            description = "The store of shoal up or shoal join. Default: " + DefaultStore.MACHINE_HELP)
     private @Nullable Path named;
 
     /** The same option for another command. */

@@ -64,6 +64,16 @@ public final class JoinCommand implements Callable<Integer> {
                     "Do not offer to take over as coordinator. The first member that does also keeps the whole model, if it has the disk.")
     private boolean noStandby;
 
+    @Option(
+            names = "--bring-models",
+            negatable = true,
+            description =
+                    "Whether the swarm gets the models that this machine had on its own (default: ask in a terminal, else no).")
+    private @Nullable Boolean bringModels;
+
+    private final BufferedReader keyboard =
+            new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private MachineOptions machineOptions;
@@ -86,6 +96,19 @@ public final class JoinCommand implements Callable<Integer> {
         if (!machineOptions.begin(MachineStore.MEMBER)) {
             return CommandLine.ExitCode.OK;
         }
+        MachineStore own = machineOptions.ownSwarm();
+        if (own != null && own.isAlone() && code == null) {
+            code = ask(machineOptions.preview());
+        }
+        boolean isForeign = own != null && code != null && !code.isOf(own.book().owner());
+        if (own != null && isForeign && own.isAlone()) {
+            new OwnSwarm(own).giveWay(bringModels, keyboard::readLine);
+            machineOptions.useStore(own.path());
+        } else if (own != null && isForeign) {
+            System.out.println(
+                    "This machine also owns \"" + own.swarmName() + "\". Commands go to that swarm while it runs,"
+                            + " and to the joined one with --store " + machineOptions.folder(MachineStore.MEMBER));
+        }
         MachineSettings settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
         if (Orders.isRunning(settings.store())) {
             throw new ProfileException("another shoal join or shoal up uses " + settings.store()
@@ -93,7 +116,9 @@ public final class JoinCommand implements Callable<Integer> {
         }
         MachineOptions.quiet();
         RoleStores.migrate(settings.store());
+        boolean isNew = SwarmBook.open(settings.store()).isEmpty();
         SwarmBook book = membership(code, settings);
+        MachineOptions.enter(settings.store(), book.owner(), isNew);
         machineOptions.note().ifPresent(System.out::println);
         if (machineOptions.isBackground()) {
             return machineOptions.startInBackground(settings, book, false)
@@ -113,7 +138,10 @@ public final class JoinCommand implements Callable<Integer> {
 
     private SwarmBook membership(@Nullable InvitationCode given, MachineSettings settings) throws IOException {
         SwarmBook before = SwarmBook.open(settings.store()).orElse(null);
-        if (before == null) {
+        if (before == null
+                || given != null
+                        && !given.isOf(before.owner())
+                        && new MachineStore(settings.store(), before).isAlone()) {
             InvitationCode code = given == null ? ask(settings) : given;
             System.out.println("asking the swarm's owner …");
             return Redemption.redeem(code, !noStandby, settings);
@@ -140,7 +168,7 @@ public final class JoinCommand implements Callable<Integer> {
         }
     }
 
-    private static InvitationCode ask(MachineSettings settings) throws IOException {
+    private InvitationCode ask(MachineSettings settings) throws IOException {
         System.out.println("looking for swarms in this network …");
         try {
             List<NearbySwarms.Found> nearby = HomeNetwork.nearby(settings);
@@ -153,7 +181,7 @@ public final class JoinCommand implements Callable<Integer> {
         }
         System.out.print("invitation (sh1-…): ");
         System.out.flush();
-        String line = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
+        String line = keyboard.readLine();
         if (line == null || line.isBlank()) {
             System.out.println();
             throw new ProfileException("no invitation was typed. The swarm's owner gets one from: shoal invite");

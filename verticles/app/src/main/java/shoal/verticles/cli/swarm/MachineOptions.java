@@ -22,6 +22,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import shoal.codec.base.NodeId;
 import shoal.codec.member.MachineNames;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
@@ -35,6 +36,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.Signals;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.models.SwarmChange;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.swarm.HomeNetwork;
 import shoal.verticles.swarm.MachineSettings;
@@ -66,7 +68,7 @@ final class MachineOptions {
 
     private static final int API_PORTS_TRIED = 20;
 
-    /** After so long a machine without a network starts anyway, and serves its own user. */
+    /** So long a service waits for the address that it is to listen on. */
     private static final Duration NETWORK_TIMEOUT = Duration.ofSeconds(30);
 
     @Spec(Spec.Target.MIXEE)
@@ -94,7 +96,7 @@ final class MachineOptions {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "Where keys, settings, roster and files lie. Default: " + DefaultStore.HELP)
+            description = "Where keys, settings, roster and files lie. Default: " + DefaultStore.MACHINE_HELP)
     private @Nullable Path store;
 
     @Option(
@@ -176,6 +178,36 @@ final class MachineOptions {
                 checked.software(),
                 checked.machineName(),
                 keys.andThen(reader -> reader.option("--port", "api.port", free)));
+    }
+
+    Path folder(String command) throws IOException {
+        return MachineStore.of(store, command);
+    }
+
+    /** The swarm that this machine owns, unless it is a member of another already. */
+    @Nullable MachineStore ownSwarm() throws IOException {
+        boolean isMember = MachineStore.find(store, MachineStore.MEMBER)
+                .filter(found -> !found.book().isOwner())
+                .isPresent();
+        return isMember ? null : MachineStore.find(store, MachineStore.OWNER).orElse(null);
+    }
+
+    void useStore(Path folder) {
+        store = folder;
+    }
+
+    /** The options alone, for a look at the network. It saves nothing. */
+    MachineSettings preview() throws IOException {
+        return new MachineSettings(MachineStore.root(store), "shoal " + Version.number(), hostName(), this::apply);
+    }
+
+    /** As {@link SwarmChange#enter}. */
+    static void enter(Path store, NodeId owner, boolean isNew) throws IOException {
+        var change = new SwarmChange(store);
+        if (change.enter(owner, isNew)) {
+            System.out.println(
+                    "The models of this machine's last swarm are served no more. They lie in " + change.earlierFiles());
+        }
     }
 
     boolean isBackground() {

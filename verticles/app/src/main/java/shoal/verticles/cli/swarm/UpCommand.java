@@ -32,6 +32,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.models.SwarmChange;
 import shoal.verticles.swarm.MachineSettings;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.OwnerMachine;
@@ -111,6 +112,10 @@ public final class UpCommand implements Callable<Integer> {
             throw new ProfileException(chosen.store() + " belongs to a member of \""
                     + before.get().roster().charter().name()
                     + "\", and a swarm has one owner. Leave that swarm first (shoal leave), or pass --store DIR.");
+        }
+        if (before.isEmpty() && new SwarmChange(chosen.store()).hasHistory()) {
+            MachineOptions.enter(
+                    chosen.store(), SwarmBook.machineKey(chosen.store()).nodeId(), true);
         }
         @Nullable Charter earlier = before.map(book -> book.roster().charter()).orElse(null);
         boolean staysPrivate = isPrivate(earlier);

@@ -1,0 +1,66 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.models.ModelEntry;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.machine.MachineStore;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.models.SwarmChange;
+import shoal.verticles.service.UserService;
+
+/** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
+record OwnSwarm(MachineStore machine) {
+    /** Reads a line that the user types; null at the input's end. */
+    interface Keyboard {
+        @Nullable String readLine() throws IOException;
+    }
+
+    /**
+     * Ends its process, and notes the models to bring along. The swarm itself lasts until the new owner has admitted the machine.
+     *
+     * @param bring as the user has said it on the command line; null to ask
+     */
+    void giveWay(@Nullable Boolean bring, Keyboard keyboard) throws IOException, InterruptedException {
+        if (Home.ofUser().directory() != null && UserService.ofSystem().isInstalledFor(machine.path())) {
+            throw new ProfileException("a service starts this machine's own swarm. Run shoal service uninstall,"
+                    + " join, and then install it again.");
+        }
+        List<ModelEntry> models = machine.book().models().list().listed().stream()
+                .filter(entry -> entry.files() != null)
+                .toList();
+        boolean brings = !models.isEmpty() && (bring != null ? bring : ask(models, keyboard));
+        DownCommand.end(machine);
+        var change = new SwarmChange(machine.path());
+        change.enter(machine.book().owner(), false);
+        change.bring(brings ? models : List.of());
+        if (!models.isEmpty() && !brings) {
+            say("The new swarm does not get " + names(models) + ". The files stay here, and shoal pull adds a model.");
+        }
+    }
+
+    private static boolean ask(List<ModelEntry> models, Keyboard keyboard) throws IOException {
+        if (!Terminal.isInputTyped()) {
+            return false;
+        }
+        say("This machine has " + names(models) + ". All members could use and copy what it brings along.");
+        System.out.print("Bring " + (models.size() == 1 ? "it" : "them") + " along? [y/N] ");
+        System.out.flush();
+        return keyboard.readLine() instanceof String line
+                && List.of("y", "yes").contains(line.strip().toLowerCase(Locale.ROOT));
+    }
+
+    private static String names(List<ModelEntry> models) {
+        return models.stream().map(ModelEntry::name).collect(Collectors.joining(", "));
+    }
+
+    private static void say(String line) {
+        System.out.println(TerminalSize.now().wrap(ErrorLine.printable(line)));
+    }
+}
