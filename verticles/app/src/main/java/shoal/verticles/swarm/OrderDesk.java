@@ -5,12 +5,15 @@ import io.vertx.core.VerticleBase;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.member.InvitationCode;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
@@ -26,6 +29,8 @@ import tools.jackson.databind.node.ObjectNode;
 /** Carries out what this machine's user asks with {@code status}, {@code members}, {@code invite}, {@code remove} and {@code leave}. */
 final class OrderDesk extends VerticleBase {
     private static final Duration OWNER_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final Duration HEADER_TIMEOUT = Duration.ofSeconds(20);
 
     /** The process ends with the membership, so the answer gets a head start. */
     private static final Duration LAST_ANSWER = Duration.ofMillis(300);
@@ -65,6 +70,7 @@ final class OrderDesk extends VerticleBase {
             case "page" ->
                 Future.succeededFuture(answer.put("page", view.page()).put("key_file", keyFile()));
             case "started" -> Future.fromCompletionStage(started, context).map(answer);
+            case "header" -> header(order.path("model").asString("")).map(path -> answer.put("path", path));
             case "invite" -> vertx.executeBlocking(() -> invite(order, answer));
             case "withdraw" ->
                 vertx.executeBlocking(() -> {
@@ -86,6 +92,25 @@ final class OrderDesk extends VerticleBase {
                 Future.failedFuture(
                         "the running Shoal does not know this order. Start it again, so that both are of one version.");
         };
+    }
+
+    /** Where a file with the model's header lies; empty if no machine has sent it in time. */
+    private Future<String> header(String model) {
+        if (!(book.models().list().find(model).map(ModelEntry::files).orElse(null) instanceof ModelFiles files)) {
+            return Future.succeededFuture("");
+        }
+        var wish = new Local.FetchFile(
+                files.root(),
+                files.weights().name(),
+                List.of(),
+                new Local.Part.Header(),
+                files.weights().size(),
+                null);
+        return node.bus()
+                .ask(Addresses.FETCH, wish)
+                .map(fetched -> fetched.path().toAbsolutePath().toString())
+                .timeout(HEADER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .otherwise("");
     }
 
     private @Nullable String keyFile() {

@@ -15,6 +15,9 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.machine.ListedModel;
+import shoal.verticles.cli.machine.MachineStore;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Links;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.hub.ModelPreview;
@@ -28,7 +31,7 @@ public final class Models {
     /** The help text of an option that takes a model. */
     public static final String HELP =
             "A name from 'shoal search', a GGUF file, a folder or hf.co/OWNER/REPO (both may end in a type such as :Q4_K_M),"
-                    + " a file's web address, a magnet link, a .torrent file, or a name from 'shoal ls --all'.";
+                    + " a file's web address, a magnet link, a .torrent file, or a name from 'shoal list' or 'shoal ls --all'.";
 
     private Models() {}
 
@@ -54,18 +57,65 @@ public final class Models {
                 return WebModel.resolve(name, environment, display.bar, display);
             }
             Path stored = stored(name, environment);
-            return stored != null ? stored : resolver.resolve(name);
+            if (stored != null) {
+                return stored;
+            }
+            if (!(ofSwarm(name, environment) instanceof ListedModel listed)) {
+                return resolver.resolve(name);
+            }
+            // A published model is opened in the hub's cache, where it has its publisher's file name and its projector
+            // beside it.
+            boolean isPublished = resolver.isOnHub(listed.entry().source());
+            Path here = isPublished && !listed.entry().isCopy()
+                    ? null
+                    : listed.wholeFile().orElse(null);
+            if (here == null && !isPublished) {
+                throw listed.notHere();
+            }
+            return here != null ? here : resolver.resolve(listed.entry().source());
         }
     }
 
     /** As {@link ModelResolver#preview}. The file of a link, or of a web address outside the hub, is downloaded for it. */
     public static ModelPreview preview(String name, Map<String, String> environment) throws IOException {
+        return preview(name, environment, null);
+    }
+
+    /** @param machine whose swarm's names count; null for the user's own */
+    public static ModelPreview preview(String name, Map<String, String> environment, @Nullable MachineStore machine)
+            throws IOException {
         try (var display = new Display()) {
             var resolver = new ModelResolver(environment, display);
+            if (ofSwarm(name, environment, machine) instanceof ListedModel listed) {
+                if (listed.preview().orElse(null) instanceof ModelPreview preview) {
+                    return preview;
+                }
+                if (!resolver.isOnHub(listed.entry().source())) {
+                    throw listed.notHere();
+                }
+                return resolver.preview(listed.entry().source());
+            }
             return Links.isMeant(name) || resolver.isElsewhere(name) || stored(name, environment) != null
                     ? ModelPreview.of(resolve(name, environment))
                     : resolver.preview(name);
         }
+    }
+
+    private static @Nullable ListedModel ofSwarm(String name, Map<String, String> environment) throws IOException {
+        return ofSwarm(name, environment, null);
+    }
+
+    /** A path wins over the swarm's model of that name. */
+    private static @Nullable ListedModel ofSwarm(
+            String name, Map<String, String> environment, @Nullable MachineStore given) throws IOException {
+        if (ModelResolver.isPath(name)) {
+            return null;
+        }
+        MachineStore machine = given != null
+                ? given
+                : MachineStore.find(DefaultStore.of(environment).machineRoot(), MachineStore.OWNER, MachineStore.MEMBER)
+                        .orElse(null);
+        return machine == null ? null : ListedModel.find(machine, name);
     }
 
     private static @Nullable Path stored(String name, Map<String, String> environment) throws IOException {
@@ -77,6 +127,10 @@ public final class Models {
     public static ModelPreset preset(String name, Map<String, String> environment) throws IOException {
         if (Links.isMeant(name) || WebAddress.isMeant(name) || stored(name, environment) != null) {
             return ModelPreset.NONE;
+        }
+        if (ofSwarm(name, environment) instanceof ListedModel listed
+                && listed.entry().isCopy()) {
+            return listed.entry().preset();
         }
         try (var display = new Display()) {
             return new ModelResolver(environment, display).preset(name);
@@ -141,7 +195,10 @@ public final class Models {
     public static List<Path> projectors(String name, Path model) throws IOException {
         try (var display = new Display()) {
             var resolver = new ModelResolver(System.getenv(), display);
-            return Links.isMeant(name) || resolver.isElsewhere(name)
+            return Links.isMeant(name)
+                            || resolver.isElsewhere(name)
+                            || ofSwarm(name, System.getenv()) instanceof ListedModel listed
+                                    && listed.entry().isCopy()
                     ? ModelResolver.projectorsBeside(model)
                     : resolver.projectors(name, model);
         }

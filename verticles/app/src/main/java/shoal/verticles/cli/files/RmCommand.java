@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -17,6 +18,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.ModelName;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelList;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmModels;
@@ -54,15 +56,12 @@ public final class RmCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         MachineStore machine = store.machine().orElse(null);
         for (String file : files) {
-            if (machine != null
-                    && machine.book()
-                            .models()
-                            .list()
-                            .find(ModelName.withoutSecrets(file))
-                            .filter(ModelEntry::isListed)
-                            .isPresent()
-                    && (machine.isRunning() || sourcesOnly || !store.has(file))) {
-                removeModel(SwarmModels.of(machine), file);
+            if (machine != null && meansModel(file, machine)) {
+                SwarmModels swarm = SwarmModels.of(machine);
+                if (!(swarm.named(file).orElse(null) instanceof JsonNode model)) {
+                    throw swarm.unknown(file);
+                }
+                removeModel(swarm, model);
                 continue;
             }
             if (sourcesOnly) {
@@ -88,8 +87,16 @@ public final class RmCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private void removeModel(SwarmModels swarm, String typed) throws IOException, InterruptedException {
-        JsonNode model = swarm.require(typed);
+    /** Only the running machine knows of a pull. A file of the store is meant unless the list has that very name. */
+    private boolean meansModel(String typed, MachineStore machine) throws IOException {
+        ModelList list = machine.book().models().list();
+        boolean isListed = Stream.of(typed, new ModelName(typed).shown())
+                .anyMatch(name -> list.find(name).filter(ModelEntry::isListed).isPresent());
+        return isListed && (machine.isRunning() || sourcesOnly)
+                || (isListed || machine.isRunning()) && !store.has(typed);
+    }
+
+    private void removeModel(SwarmModels swarm, JsonNode model) throws IOException, InterruptedException {
         String name = model.path("name").asString();
         swarm.delete(name, sourcesOnly);
         List<String> off = model.path("disks")

@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
@@ -64,24 +63,49 @@ public record SwarmModels(SwarmPage page) {
         return page.get("models").path("models").valueStream().toList();
     }
 
+    private record Row(JsonNode json) implements ModelName.Named {
+        @Override
+        public String name() {
+            return json.path("name").asString();
+        }
+
+        @Override
+        public List<String> otherNames() {
+            return List.of(json.path("file").asString());
+        }
+    }
+
+    private List<Row> rows() throws IOException, InterruptedException {
+        return all().stream().map(Row::new).toList();
+    }
+
+    /** The entry of a model or a pull, as {@link ModelName#among} finds it. */
+    public Optional<JsonNode> named(String typed) throws IOException, InterruptedException {
+        return new ModelName(typed).among(rows()).map(Row::json);
+    }
+
+    /** A path stands for the name that its pull gives. */
     private Optional<JsonNode> find(String typed) throws IOException, InterruptedException {
-        String name = ModelResolver.isPath(typed) ? ModelName.withoutFolders(typed) : ModelName.withoutSecrets(typed);
-        List<JsonNode> all = all();
-        return Stream.of("name", "source", "file")
-                .flatMap(field -> all.stream()
-                        .filter(each -> ModelName.areSame(each.path(field).asString(""), name)))
-                .findFirst();
+        String name = ModelResolver.isPath(typed) ? ModelName.withoutFolders(typed) : typed;
+        return new ModelName(name).amongFiles(rows()).map(Row::json);
     }
 
     public JsonNode require(String typed) throws IOException, InterruptedException {
         if (find(typed).orElse(null) instanceof JsonNode found) {
             return found;
         }
-        throw new IOException("the swarm has no model " + ModelName.withoutSecrets(typed)
-                + "; shoal list shows what it has."
-                + Suggestion.of(
-                        typed,
-                        all().stream().map(each -> each.path("name").asString()).toList()));
+        throw unknown(typed);
+    }
+
+    public IOException unknown(String typed) throws IOException, InterruptedException {
+        var name = new ModelName(typed);
+        List<Row> rows = rows();
+        return new IOException("the swarm has no model " + name + "; shoal list shows what it has."
+                + name.candidates(rows).stream()
+                        .findFirst()
+                        .map(near -> " Did you mean " + near.name() + "?")
+                        .orElseGet(() -> Suggestion.of(
+                                typed, rows.stream().map(Row::name).toList())));
     }
 
     /** Pulls a model unless the swarm has it, and returns the name that it is listed under. A file may have changed, so it is pulled each time. */
@@ -127,6 +151,9 @@ public record SwarmModels(SwarmPage page) {
                         boolean isRepeated = status.equals(told.getAndSet(status));
                         if (json) {
                             System.out.println(step);
+                        } else if (step.has("note")) {
+                            bar.endLine();
+                            System.err.println(TerminalSize.now().wrap(status));
                         } else if (step.has("total")) {
                             bar.tell(
                                     status,

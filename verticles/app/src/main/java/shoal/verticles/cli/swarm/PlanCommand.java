@@ -111,10 +111,7 @@ public final class PlanCommand implements Callable<Integer> {
                             machines == null
                                     ? predict(name, wish == null ? 1 : wish)
                                     : ImaginedSwarm.read(machines)
-                                            .plan(
-                                                    Models.preview(name, System.getenv()),
-                                                    wish == null ? 0 : wish,
-                                                    context)));
+                                            .plan(preview(name), wish == null ? 0 : wish, context)));
         } else {
             throw new IOException((imagined || door.isNamed() ? "" : "no swarm runs here; ")
                     + "name a running swarm with --at URL or --bootstrap HOST:PORT, or a model, as in "
@@ -133,8 +130,12 @@ public final class PlanCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
+    private ModelPreview preview(String name) throws IOException {
+        return Models.preview(name, System.getenv(), door.store().findIfAny().orElse(null));
+    }
+
     private Map<String, Object> predict(String name, int wish) throws IOException {
-        ModelPreview preview = Models.preview(name, System.getenv());
+        ModelPreview preview = preview(name);
         ModelNeeds needs = context.needs(preview.header());
         SwarmCapacity swarm = SwarmCapacity.survey(door.store(), List.of(needs));
         try {

@@ -1,0 +1,81 @@
+package shoal.verticles.cli.machine;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ModelName;
+import shoal.codec.member.Member;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
+import shoal.verticles.hub.ModelPreview;
+import shoal.verticles.membership.ModelBook;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.swarm.Orders;
+
+/** A model of {@code shoal list}, for a command that opens the file itself, such as {@code plan}, {@code inspect} or {@code generate}. */
+public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles files) {
+    /** Null if the machine's swarm has no model of that name. */
+    public static @Nullable ListedModel find(MachineStore machine, String typed) {
+        ModelBook book = machine.book().models();
+        return new ModelName(typed)
+                                        .amongFiles(book.all())
+                                        .flatMap(model -> book.list().find(model.name()))
+                                        .orElse(null)
+                                instanceof ModelEntry entry
+                        && entry.files() instanceof ModelFiles files
+                ? new ListedModel(machine, entry, files)
+                : null;
+    }
+
+    /** The file, or the first of its parts, if all of it is on this machine. */
+    public Optional<Path> wholeFile() throws IOException {
+        Path node = SwarmBook.files(machine.path());
+        List<StoreCatalog.Item> items = Files.isDirectory(node)
+                ? StoreCatalog.open(node, node.resolve("shards")).items()
+                : List.of();
+        // The store knows a set only by its parts, which are linked under the joined file's name.
+        String firstPart = files.weights().name().replaceFirst("\\.gguf$", "") + "-00001-of-";
+        return items.stream()
+                .filter(item -> item.isWhole() && Files.exists(item.path()))
+                .filter(item -> item.metainfo().piecesRoot().equals(files.root())
+                        || item.metainfo().name().startsWith(firstPart))
+                .map(StoreCatalog.Item::path)
+                .findFirst();
+    }
+
+    /** Its header, which a running machine fetches from the others if it has to. Empty if it is not to be had here. */
+    public Optional<ModelPreview> preview() throws IOException {
+        Optional<Path> file = wholeFile();
+        if (file.isEmpty() && machine.isRunning()) {
+            file = Optional.of(machine.give(Orders.order("header").put("model", entry.name()))
+                            .path("path")
+                            .asString(""))
+                    .filter(path -> !path.isEmpty())
+                    .map(Path::of);
+        }
+        if (file.isEmpty()) {
+            return Optional.empty();
+        }
+        Path shown = Path.of(ModelName.withoutFolders(entry.name()).replaceAll("[:*?\"<>|]", "-"));
+        return Optional.of(new ModelPreview(
+                shown, files.weights().size(), ModelPreview.of(file.get()).header(), false, List.of()));
+    }
+
+    public IOException notHere() {
+        String keepers = files.keepers().stream()
+                .flatMap(id -> machine.book().roster().member(id).stream())
+                .filter(member -> !member.id().equals(machine.book().machine()))
+                .map(Member::name)
+                .collect(Collectors.joining(" and "));
+        return new IOException(
+                keepers.isEmpty()
+                        ? "the file of " + entry.name() + " was changed, moved or deleted. Pull it again."
+                        : "the file of " + entry.name() + " is on " + keepers
+                                + ". Run this command there; shoal run uses the model from any machine.");
+    }
+}
