@@ -86,6 +86,7 @@ final class OneShoalIT {
         }
         Path own = Files.write(directory.resolve("model.gguf"), variant(1));
         run("ann/Downloads", "run", own.toString(), "Once", "--tokens", "1");
+        run("ann", "config", "set", "context", "64");
         long alone =
                 Orders.process(directory.resolve("ann/.shoal/up")).orElseThrow().pid();
         String code = code(run("bob", "up", "-d", "--name", "bob"));
@@ -95,6 +96,8 @@ final class OneShoalIT {
         run("ann", "join", code, "-d", "--name", "ann", "--bring-models");
 
         assertTrue(ProcessHandle.of(alone).flatMap(old -> old.info().command()).isEmpty());
+        assertFalse(Files.readString(directory.resolve("ann/.shoal/up/settings.json"))
+                .contains("contextLength"));
         assertTrue(run("ann/Pictures", "members").contains("bob"));
         Program.await(() -> run("bob", "list").contains("model-ann.gguf"), () -> "ann's model is not listed");
         assertTrue(run("bob", "show", "model.gguf", "--json").contains("\"size\":" + variant(2).length));

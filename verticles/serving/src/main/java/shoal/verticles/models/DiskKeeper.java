@@ -67,11 +67,14 @@ final class DiskKeeper {
         var held = new LinkedHashMap<Hash256, DiskReport.Held>();
         for (ModelFiles files : newest(host.list().listed()).values()) {
             Holding holding = holdings.get(files.root());
+            boolean isHashing = isPulled(files) && disk.mayBeRestored(files.root());
             held.put(
                     files.root(),
-                    holding != null && holding.files().equals(files)
-                            ? disk.held(files.root(), holding.owedBytes(), holding.trouble())
-                            : disk.held(files.root(), Holding.estimate(host, files), ""));
+                    isHashing
+                            ? disk.held(files.root(), files.weights().size(), "")
+                            : holding != null && holding.files().equals(files)
+                                    ? disk.held(files.root(), holding.owedBytes(), holding.trouble())
+                                    : disk.held(files.root(), Holding.estimate(host, files), ""));
             if (files.projector() instanceof Frame.FileEntry projector) {
                 held.put(projector.piecesRoot(), disk.held(projector.piecesRoot(), 0, ""));
             }
@@ -86,6 +89,15 @@ final class DiskKeeper {
                 holdings.values().stream()
                         .flatMap(holding -> holding.waits().stream())
                         .toList());
+    }
+
+    /** The files of {@code up} alone are described anew, and never restored. */
+    private boolean isPulled(ModelFiles files) {
+        List<String> named = host.book().roster().charter().models();
+        return host.list().listed().stream()
+                .anyMatch(entry -> !named.contains(entry.file())
+                        && entry.files() instanceof ModelFiles other
+                        && other.root().equals(files.root()));
     }
 
     /** Where several names have the same weights, the shares of the newest hold. */

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -51,6 +52,7 @@ final class ModelDisk {
     private final Path links;
     private final Path downloads;
     private final Path downloadsOfUp;
+    private final Set<Hash256> unrestored = ConcurrentHashMap.newKeySet();
 
     /**
      * A file that is or was in the list.
@@ -185,16 +187,31 @@ final class ModelDisk {
 
     /** Serves a file again that the store has forgotten, as when {@code up} no longer links the original of a copy. */
     void restore(Hash256 root, String file) throws IOException {
-        for (Claim claim : claimsOf(root)) {
-            boolean isServed = claim.paths.size() == 1
-                    ? store.find(root).filter(StoredFile::isWhole).isPresent()
-                    : !linksTo(claim.files()).isEmpty();
-            if (!isServed
-                    && isHere(claim)
-                    && !serve(claim.name, file, claim.files()).piecesRoot().equals(root)) {
-                forget(claim); // Its user has changed it.
+        try {
+            for (Claim claim : claimsOf(root)) {
+                boolean isServed = claim.paths.size() == 1
+                        ? store.find(root).filter(StoredFile::isWhole).isPresent()
+                        : !linksTo(claim.files()).isEmpty();
+                if (!isServed
+                        && isHere(claim)
+                        && !serve(claim.name, file, claim.files()).piecesRoot().equals(root)) {
+                    forget(claim); // Its user has changed it.
+                }
+            }
+        } finally {
+            if (hasWhole(root)) {
+                unrestored.remove(root);
+            } else {
+                unrestored.add(root);
             }
         }
+    }
+
+    /** Whether {@link #restore} has yet to find out, by hashing, that a file which lies here is still the model's. */
+    boolean mayBeRestored(Hash256 root) {
+        return !unrestored.contains(root)
+                && !hasWhole(root)
+                && claimsOf(root).stream().anyMatch(ModelDisk::isHere);
     }
 
     private static boolean isHere(Claim claim) {

@@ -23,9 +23,8 @@ public final class DownCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         MachineStore machine = store.find();
-        System.out.println(
-                "\"" + machine.swarmName() + "\" " + (end(machine) ? "runs here no more" : "did not run here")
-                        + ". Start it with: shoal " + machine.command() + " --background");
+        System.out.println("Shoal " + (end(machine) ? "runs here no more" : "did not run here")
+                + ". Start it with: shoal " + machine.command() + " --background");
         return CommandLine.ExitCode.OK;
     }
 

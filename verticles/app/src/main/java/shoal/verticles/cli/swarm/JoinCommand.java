@@ -119,6 +119,10 @@ public final class JoinCommand implements Callable<Integer> {
         boolean isNew = SwarmBook.open(settings.store()).isEmpty();
         SwarmBook book = membership(code, settings);
         MachineOptions.enter(settings.store(), book.owner(), isNew);
+        if (own != null && isForeign && own.isAlone()) {
+            new OwnSwarm(own).dropSettings();
+            settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
+        }
         machineOptions.note().ifPresent(System.out::println);
         if (machineOptions.isBackground()) {
             return machineOptions.startInBackground(settings, book, false)

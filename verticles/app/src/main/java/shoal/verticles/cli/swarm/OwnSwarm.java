@@ -14,6 +14,8 @@ import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.service.UserService;
+import shoal.verticles.swarm.SavedSettings;
+import shoal.verticles.swarm.SettingScope;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
 record OwnSwarm(MachineStore machine) {
@@ -43,6 +45,15 @@ record OwnSwarm(MachineStore machine) {
         if (!models.isEmpty() && !brings) {
             say("The new swarm does not get " + names(models) + ". The files stay here, and shoal pull adds a model.");
         }
+    }
+
+    /** The swarm's settings are the new owner's now, and a member could not unset them. */
+    void dropSettings() throws IOException {
+        SavedSettings saved = SavedSettings.read(machine.path());
+        for (String key : saved.values().keySet()) {
+            saved = SettingScope.of(key) == SettingScope.SWARM ? saved.with(key, null) : saved;
+        }
+        saved.write();
     }
 
     private static boolean ask(List<ModelEntry> models, Keyboard keyboard) throws IOException {
