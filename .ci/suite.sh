@@ -136,7 +136,7 @@ run_mutants() { # [--sample] [NAME…]: packages of codec, such as residency, or
   need_maven
   cd "$home" || exit
   if [ "${1:-}" = --sample ]; then # All mutants take hours. These are spread evenly over each class.
-    sample=('-Dfeatures=+CLASSLIMIT(limit[3])')
+    sample=('-Dfeatures=+CLASSLIMIT(limit[2])')
     shift
   fi
   [ $# -gt 0 ] || set -- serving pipeline residency member models

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static shoal.codec.pipeline.Sequences.sequence;
 
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.wire.Slice;
@@ -15,5 +16,11 @@ class MicroBatchTest {
         var batch = new MicroBatch(1, List.of(new Slice(1, 0, end, samples)), List.of(sequence(10)), null, 0, 1);
 
         assertEquals(scores, batch.scores());
+    }
+
+    @Test
+    void theDepthIsTheMeanPositionOfAllTokens() {
+        assertEquals(50, MicroBatch.depth(List.of(new Slice(1, 0, 100, false))));
+        assertEquals(155, MicroBatch.depth(List.of(new Slice(1, 0, 30, false), new Slice(2, 570, 10, true))));
     }
 }

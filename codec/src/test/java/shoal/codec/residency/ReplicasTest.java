@@ -1,6 +1,8 @@
 package shoal.codec.residency;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static shoal.codec.serving.PlainSurroundings.id;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -44,5 +46,15 @@ class ReplicasTest {
     void aLargeRushTakesASlowerMachineThanASmallOne() {
         assertTrue(Replicas.leastSpeed(2, 0) > 0.8 && Replicas.leastSpeed(2, 0) < 1);
         assertTrue(Replicas.leastSpeed(32, 0) < 0.6);
+    }
+
+    @Test
+    void aConversationStaysWithItsMachineWhenAllAreEquallyBusy() {
+        List<NodeId> both = List.of(id(1), id(2));
+        var affinity = new Affinity();
+        var conversation = new Affinity.Conversation(1, 100);
+        affinity.choose(conversation, both, machine -> machine.equals(id(1)) ? 1 : 0);
+
+        assertEquals(id(2), affinity.choose(conversation, both, _ -> 5));
     }
 }

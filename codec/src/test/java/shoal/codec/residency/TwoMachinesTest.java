@@ -123,6 +123,7 @@ class TwoMachinesTest {
 
     @Test
     void aRushGetsAReplicaUntilTwoCalmMinutesHavePassed() {
+        pass(600);
         have(model("a", 10));
         long first = desk.ask("a");
         long second = desk.ask("a");

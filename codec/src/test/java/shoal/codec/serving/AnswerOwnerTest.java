@@ -96,4 +96,11 @@ final class AnswerOwnerTest {
                 last);
         assertEquals(60_000 * MILLI, now);
     }
+
+    @Test
+    void aSuccessorIsNotAskedHowItIsBeforeItHasHadTimeForAToken() {
+        move();
+
+        assertEquals(now + 400 * MILLI, owner.deadlineNanos());
+    }
 }

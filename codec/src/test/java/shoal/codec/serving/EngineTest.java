@@ -1,6 +1,7 @@
 package shoal.codec.serving;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
+import shoal.codec.expert.ExpertCounts;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
@@ -293,5 +295,26 @@ class EngineTest extends PlainSurroundings {
         assertEquals(List.of(), all(EngineEffect.RestorePrefix.class));
         submit(2, PrefixRestores.LEAST_GAIN + 1);
         assertEquals(1, all(EngineEffect.RestorePrefix.class).size());
+    }
+
+    @Test
+    void stagesThatPageExpertsGetMoreTime() {
+        var deadlines = new ArrayList<Long>();
+        place(1);
+        int answered = 0;
+        for (int id = 1; id <= 12; id++) {
+            if (id == 12) {
+                feed(new EngineInput.Heard(
+                        id(1),
+                        new Frame.ExpertReport(
+                                NUMBER, new Epoch(epochs), 0, ExpertCounts.NONE, List.of(), 0, List.of())));
+            }
+            submit(id, 1);
+            deadlines.add(engine.deadlineNanos());
+            sample(1, answered++);
+        }
+
+        assertTrue(
+                deadlines.get(11) - deadlines.get(10) > Duration.ofSeconds(15).toNanos(), deadlines::toString);
     }
 }
