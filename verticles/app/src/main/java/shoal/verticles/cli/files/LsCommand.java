@@ -45,7 +45,11 @@ public final class LsCommand implements Callable<Integer> {
         List<StoreCatalog> catalogs = store.isAbsent()
                 ? List.of(StoreCatalog.absent(StoredModels.of(System.getenv()).root()))
                 : store.catalogs();
-        StoreCatalog catalog = catalogs.getFirst();
+        // A checkout has no store in most folders, and its swarm's then stands for all.
+        StoreCatalog catalog = catalogs.stream()
+                .filter(each -> Files.exists(each.root()))
+                .findFirst()
+                .orElse(catalogs.getFirst());
         var items = new ArrayList<StoreCatalog.Item>();
         var fromWeb = new ArrayList<WebPart.Left>();
         for (StoreCatalog each : catalogs) {
