@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -65,9 +66,16 @@ final class OneShoalIT {
         run("ann", "generate", "--model", "tutor", "--prompt", "Once", "--tokens", "1");
 
         run("ann", "run", "tutor", "Once", "--tokens", "1");
-        Files.write(cooking, Arrays.copyOf(variant(0), 4096));
+        try (var file = new RandomAccessFile(cooking.toFile(), "rw")) {
+            file.seek(1 << 20);
+            file.write(new byte[1 << 20]);
+        }
         refused("changed", "ann", "run", "tutor", "Once");
-        refused("tutor cannot be loaded: its files were changed", "ann", "run", "tutor", "Once");
+        Program.await(
+                () -> start("ann", "run", "tutor", "Once")
+                        .said()
+                        .contains("tutor cannot be loaded: its files were changed"),
+                () -> "the model is not known to be lost");
 
         hub.files.put("tales.gguf", variant(3));
         run("ann", "pull", PUBLISHED);
@@ -93,12 +101,15 @@ final class OneShoalIT {
         Path bobs = Files.write(directory.resolve("bob/model.gguf"), variant(2));
         run("bob", "pull", bobs.toString());
 
-        run("ann", "join", code, "-d", "--name", "ann", "--bring-models");
+        assertTrue(run("ann", "join", code, "-d", "--name", "ann").contains("does not get model.gguf"));
 
         assertTrue(ProcessHandle.of(alone).flatMap(old -> old.info().command()).isEmpty());
         assertFalse(Files.readString(directory.resolve("ann/.shoal/up/settings.json"))
                 .contains("contextLength"));
         assertTrue(run("ann/Pictures", "members").contains("bob"));
+        assertFalse(run("ann", "list").contains("model-ann.gguf"));
+        run("ann", "down");
+        run("ann", "join", "-d", "--bring-models");
         Program.await(() -> run("bob", "list").contains("model-ann.gguf"), () -> "ann's model is not listed");
         assertTrue(run("bob", "show", "model.gguf", "--json").contains("\"size\":" + variant(2).length));
         run("bob", "plan", "model-ann.gguf");

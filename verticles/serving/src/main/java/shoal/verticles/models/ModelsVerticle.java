@@ -134,10 +134,11 @@ public final class ModelsVerticle extends VerticleBase {
         for (ModelEntry entry : host.list().listed()) {
             if (entry.file().equals(file)
                     && !book.roster().charter().models().contains(file)
-                    && entry.files() instanceof ModelFiles files
-                    && gossip.lastSurvey().isLost(files)
-                    && gossip.survey().isLost(files)) {
-                return Survey.LOST;
+                    && entry.files() instanceof ModelFiles files) {
+                if (host.disk().mayBeRestored(files.root())) {
+                    keeper.tidy(); // It hashes the file.
+                }
+                return gossip.lastSurvey().isLost(files) && gossip.survey().isLost(files) ? Survey.LOST : "";
             }
         }
         return "";
@@ -168,7 +169,9 @@ public final class ModelsVerticle extends VerticleBase {
     /** Returns false while no other member has told which names are taken. */
     private synchronized boolean listBrought(ModelGossip gossip) throws IOException {
         var change = new SwarmChange(book.store());
-        if (book.isOwner() || change.brought().isEmpty()) {
+        if (book.isOwner()
+                || !book.right().includes(ModelBook.TO_CHANGE)
+                || change.brought().isEmpty()) {
             return true;
         }
         if (gossip.survey().machines().stream().filter(Survey.Seen::isOn).count() < 2) {

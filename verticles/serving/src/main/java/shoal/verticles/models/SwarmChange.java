@@ -44,16 +44,20 @@ public record SwarmChange(Path store) {
         return Files.exists(note("files.json"));
     }
 
-    /** The next swarm gets these models, once this machine has heard which names are taken there. */
-    public void bring(List<ModelEntry> entries) throws IOException {
-        if (entries.isEmpty()) {
-            Files.deleteIfExists(note("brought"));
-        } else {
-            AtomicFile.write(
-                    note("brought"),
-                    ByteBuffer.wrap(new ModelList(entries).toBytes()),
-                    AtomicFile.Option.DURABLE,
-                    AtomicFile.Option.OWNER_ONLY);
+    /** Keeps the list of a swarm that ends, with its system prompts and parameters. No swarm gets it before {@link #bring}. */
+    public void leaveBehind(List<ModelEntry> entries) throws IOException {
+        Files.deleteIfExists(note("brought"));
+        AtomicFile.write(
+                note("left-behind"),
+                ByteBuffer.wrap(new ModelList(entries).toBytes()),
+                AtomicFile.Option.DURABLE,
+                AtomicFile.Option.OWNER_ONLY);
+    }
+
+    /** The swarm gets what was left behind, once this machine has heard which names are taken there. */
+    public void bring() throws IOException {
+        if (Files.exists(note("left-behind"))) {
+            Files.move(note("left-behind"), note("brought"), StandardCopyOption.REPLACE_EXISTING);
         }
     }
 
@@ -149,7 +153,7 @@ public record SwarmChange(Path store) {
                 }
             }
         }
-        bring(List.of());
+        Files.deleteIfExists(note("brought"));
     }
 
     private static boolean isSame(ModelEntry one, ModelEntry other) {

@@ -27,6 +27,7 @@ import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.models.SwarmChange;
 import shoal.verticles.store.ModelSplitter;
 import shoal.verticles.swarm.HomeNetwork;
 import shoal.verticles.swarm.MachineSettings;
@@ -122,6 +123,9 @@ public final class JoinCommand implements Callable<Integer> {
         if (own != null && isForeign && own.isAlone()) {
             new OwnSwarm(own).dropSettings();
             settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
+        }
+        if (Boolean.TRUE.equals(bringModels)) {
+            new SwarmChange(settings.store()).bring();
         }
         machineOptions.note().ifPresent(System.out::println);
         if (machineOptions.isBackground()) {

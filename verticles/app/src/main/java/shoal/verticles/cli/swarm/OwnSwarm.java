@@ -41,9 +41,12 @@ record OwnSwarm(MachineStore machine) {
         DownCommand.end(machine);
         var change = new SwarmChange(machine.path());
         change.enter(machine.book().owner(), false);
-        change.bring(brings ? models : List.of());
-        if (!models.isEmpty() && !brings) {
-            say("The new swarm does not get " + names(models) + ". The files stay here, and shoal pull adds a model.");
+        change.leaveBehind(models);
+        if (brings) {
+            change.bring();
+        } else if (!models.isEmpty()) {
+            say("The new swarm does not get " + names(models)
+                    + ". A later start with shoal join --bring-models changes that.");
         }
     }
 
