@@ -113,7 +113,7 @@ test("a model loads when it is asked, and is unloaded and deleted", async () => 
 test("a picture reaches a model with vision", async () => {
   assert.deepEqual(await once(shoal("pull", seeingModel), "exit"), [0, null]);
   await press("New chat");
-  await page.getByText("seeing is not loaded.").waitFor();
+  await page.getByText("seeing.gguf is not loaded.").waitFor();
   const buffer = await page.locator("h1 img").screenshot();
   await page.setInputFiles("#files", { name: "fish.png", mimeType: "image/png", buffer });
   await page.getByAltText("fish.png").waitFor();

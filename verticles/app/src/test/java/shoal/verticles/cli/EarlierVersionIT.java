@@ -21,6 +21,8 @@ import shoal.verticles.trace.Collector;
 /** Machines of the earlier versions and of today work together, and a swarm survives its upgrade. */
 @Tag("slow")
 final class EarlierVersionIT {
+    private static final int MOST_STARTS = 5;
+
     @TempDir
     private Path directory;
 
@@ -67,8 +69,8 @@ final class EarlierVersionIT {
                     secret,
                     "--set",
                     tracing);
-            var old = program.launch(
-                    "old",
+            String id = startNode(
+                    program,
                     earlier.command(
                             "node",
                             "--config",
@@ -78,7 +80,6 @@ final class EarlierVersionIT {
                             "--set",
                             secret,
                             "--events"));
-            String id = old.awaitEvent("ready").path("id").asString();
             String alone = program.run(
                             "alone",
                             "generate",
@@ -102,6 +103,23 @@ final class EarlierVersionIT {
                         && swarm.at("/audits/confirmed").asInt() > 0 == audits);
                 if (traces) {
                     assertTraced(collector, id);
+                }
+            }
+        }
+    }
+
+    /**
+     * Returns the node's id. A stranger has 10 s for its hello, which the cold JVM of an earlier version can miss on a busy machine. It
+     * ends then, and is started again as a service would be. A swarm that refuses it does so each time.
+     */
+    private static String startNode(Program program, List<String> command) {
+        for (int start = 1; ; start++) {
+            Program.Running node = program.launch("old", command);
+            try {
+                return node.awaitEvent("ready").path("id").asString();
+            } catch (AssertionError ended) {
+                if (start == MOST_STARTS || !node.said().contains("closed the connection during the hello")) {
+                    throw ended;
                 }
             }
         }
