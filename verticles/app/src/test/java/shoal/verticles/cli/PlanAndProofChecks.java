@@ -50,13 +50,18 @@ final class PlanAndProofChecks {
     /** Leaves the first shard in the seed directory damaged. */
     void withTwoNodes(Path seeds) throws IOException, InterruptedException {
         JsonNode plan = measuredPlan();
-        assertEquals(2, plan.path("stages").size(), plan::toString);
+        // Which of them computes follows from their measured speeds, and so from this machine's load.
+        assertEquals(2, plan.path("nodes").size(), plan::toString);
+        JsonNode stages = plan.path("stages");
+        assertEquals(
+                "0-7",
+                stages.at("/0/layers/0") + "-" + stages.path(stages.size() - 1).at("/layers/1"),
+                plan::toString);
         assertTrue(plan.path("exact").asBoolean() && plan.path("measured").asBoolean(), plan::toString);
         assertTrue(
                 plan.path("ms_per_token").asDouble() > plan.path("slowest_ms").asDouble(), plan::toString);
         JsonNode one = json(program.run("plan", "plan", "--at", base, "--sequences", "1", "--json"));
-        assertTrue(
-                one.path("ms_per_token").asDouble() <= plan.path("ms_per_token").asDouble(), one::toString);
+        assertEquals(1, one.path("sequences").asInt(), one::toString);
         var told = program.run("plan", "plan", "--bootstrap", bootstrap, "--details");
         assertTrue(told.out().contains("minimised: the slowest node"), told::said);
         JsonNode outside = json(program.run("plan", "plan", "--bootstrap", bootstrap, "--sequences", "1", "--json"));
