@@ -351,9 +351,7 @@ class OnDemandIT {
     }
 
     private void await(Callable<Boolean> condition) throws Exception {
-        for (long until = System.nanoTime() + BOUND.toNanos(); !condition.call(); LockSupport.parkNanos(50_000_000)) {
-            assertTrue(System.nanoTime() - until < 0, this::logs);
-        }
+        Program.await(condition, this::logs);
     }
 
     private String logs() {

@@ -62,6 +62,8 @@ final class PlanAndProofChecks {
                 plan.path("ms_per_token").asDouble() > plan.path("slowest_ms").asDouble(), plan::toString);
         JsonNode one = json(program.run("plan", "plan", "--at", base, "--sequences", "1", "--json"));
         assertEquals(1, one.path("sequences").asInt(), one::toString);
+        assertNoneIsBetter(plan, "slowest_ms");
+        assertNoneIsBetter(one, "ms_per_token");
         var told = program.run("plan", "plan", "--bootstrap", bootstrap, "--details");
         assertTrue(told.out().contains("minimised: the slowest node"), told::said);
         JsonNode outside = json(program.run("plan", "plan", "--bootstrap", bootstrap, "--sequences", "1", "--json"));
@@ -88,6 +90,18 @@ final class PlanAndProofChecks {
         assertTrue(now.startsWith(before.startsWith("2") ? "1 whole copy" : "2 whole copies"), before + " → " + now);
 
         inventions(proof(), bootstrap);
+    }
+
+    /** By the plan's own measurements, neither adding a node nor leaving one out lowers this time. */
+    private static void assertNoneIsBetter(JsonNode plan, String time) {
+        for (JsonNode node : plan.path("nodes")) {
+            for (String other : List.of("with", "without")) {
+                assertTrue(
+                        plan.path(time).asDouble()
+                                <= node.path(other).path(time).asDouble() + 0.001,
+                        plan::toString);
+            }
+        }
     }
 
     /** Nodes are measured while they have nothing else to do. */
