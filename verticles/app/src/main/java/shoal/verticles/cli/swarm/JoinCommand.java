@@ -102,9 +102,10 @@ public final class JoinCommand implements Callable<Integer> {
             code = ask(machineOptions.preview());
         }
         boolean isForeign = own != null && code != null && !code.isOf(own.book().owner());
-        if (own != null && isForeign && own.isAlone()) {
-            new OwnSwarm(own).giveWay(bringModels, keyboard::readLine);
-            machineOptions.useStore(own.path());
+        OwnSwarm ending = own != null && isForeign && own.isAlone() ? new OwnSwarm(own) : null;
+        if (ending != null) {
+            ending.giveWay(bringModels, keyboard);
+            machineOptions.useStore(ending.machine().path());
         } else if (own != null && isForeign) {
             System.out.println(
                     "This machine also owns \"" + own.swarmName() + "\". Commands go to that swarm while it runs,"
@@ -120,8 +121,8 @@ public final class JoinCommand implements Callable<Integer> {
         boolean isNew = SwarmBook.open(settings.store()).isEmpty();
         SwarmBook book = membership(code, settings);
         MachineOptions.enter(settings.store(), book.owner(), isNew);
-        if (own != null && isForeign && own.isAlone()) {
-            new OwnSwarm(own).dropSettings();
+        if (ending != null) {
+            ending.dropSettings();
             settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
         }
         if (Boolean.TRUE.equals(bringModels)) {

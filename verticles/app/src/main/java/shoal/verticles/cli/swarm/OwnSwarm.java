@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
@@ -19,17 +20,12 @@ import shoal.verticles.swarm.SettingScope;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
 record OwnSwarm(MachineStore machine) {
-    /** Reads a line that the user types; null at the input's end. */
-    interface Keyboard {
-        @Nullable String readLine() throws IOException;
-    }
-
     /**
      * Ends its process, and notes the models to bring along. The swarm itself lasts until the new owner has admitted the machine.
      *
      * @param bring as the user has said it on the command line; null to ask
      */
-    void giveWay(@Nullable Boolean bring, Keyboard keyboard) throws IOException, InterruptedException {
+    void giveWay(@Nullable Boolean bring, BufferedReader keyboard) throws IOException, InterruptedException {
         if (Home.ofUser().directory() != null && UserService.ofSystem().isInstalledFor(machine.path())) {
             throw new ProfileException("a service starts this machine's own swarm. Run shoal service uninstall,"
                     + " join, and then install it again.");
@@ -59,7 +55,7 @@ record OwnSwarm(MachineStore machine) {
         saved.write();
     }
 
-    private static boolean ask(List<ModelEntry> models, Keyboard keyboard) throws IOException {
+    private static boolean ask(List<ModelEntry> models, BufferedReader keyboard) throws IOException {
         if (!Terminal.isInputTyped()) {
             return false;
         }
