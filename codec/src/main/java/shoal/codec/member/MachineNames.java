@@ -23,10 +23,14 @@ public record MachineNames(Map<String, String> byShortId, List<NodeId> computing
             Pattern.compile("(?:\\b(?:node|coordinator|rendezvous) )?(?<![\\w/.-])([0-9a-f]{8})(?![\\w/-])");
 
     public static MachineNames of(Roster roster) {
+        return of(roster.members());
+    }
+
+    public static MachineNames of(List<Member> members) {
         return new MachineNames(
-                roster.members().stream()
+                members.stream()
                         .collect(Collectors.toMap(each -> each.id().toShortHex(), Member::name, (first, _) -> first)),
-                roster.members().stream()
+                members.stream()
                         .filter(each -> each.right().includes(Right.COMPUTE))
                         .map(Member::id)
                         .toList());

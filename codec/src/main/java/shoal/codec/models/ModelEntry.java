@@ -95,7 +95,8 @@ public record ModelEntry(
         return !source.equals(name);
     }
 
-    public ModelEntry withFiles(ModelFiles found) {
+    /** @param found null while a file that has changed is hashed anew */
+    public ModelEntry withFiles(@Nullable ModelFiles found) {
         return new ModelEntry(name, stamp, revision + 1, state, file, source, preset, withheld, found, sourcesFreed);
     }
 

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.stream.Stream;
@@ -16,6 +17,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.ModelName;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Right;
 
 /**
  * A swarm's models by name: a map of last-writer-wins registers with tombstones. Machines that have merged the same changes have the
@@ -24,6 +26,9 @@ import shoal.codec.wire.ModelPreset;
  * @param entries one for each name, tombstones included, by name
  */
 public record ModelList(List<ModelEntry> entries) {
+    /** A member needs this right to change the list. */
+    public static final Right TO_CHANGE = Right.COMPUTE;
+
     public static final int MAX_BYTES = Frame.Models.MAX_BYTES;
 
     private static final Comparator<ModelEntry> NEWER = Comparator.comparingLong(ModelEntry::stamp)
@@ -109,6 +114,14 @@ public record ModelList(List<ModelEntry> entries) {
                 .map(entry -> entry.withPreset(preset))
                 .orElseGet(() -> named(file, preset, 0))));
         return merge(new ModelList(changes));
+    }
+
+    /** The list after these files may have changed. No member takes the old weights for them while the owner hashes the new ones. */
+    public ModelList withoutFilesOf(Set<String> files) {
+        return merge(new ModelList(listed().stream()
+                .filter(entry -> files.contains(entry.file()) && entry.files() != null)
+                .map(entry -> entry.withFiles(null))
+                .toList()));
     }
 
     private ModelEntry named(String file, ModelPreset preset, long stamp) {

@@ -42,7 +42,8 @@ final class Admissions {
         final ResidencyInput.Acquire wish;
         final long sinceNanos;
 
-        @Nullable NodeId at;
+        @Nullable
+        NodeId at;
 
         String told = "";
 
@@ -118,7 +119,7 @@ final class Admissions {
      *
      * @param isOrphan whether no steward is within reach
      */
-    boolean review(Map<String, Load> plan, SwarmPicture swarm, boolean isOrphan, long nowNanos) {
+    boolean review(Map<String, Load> plan, SwarmReports swarm, boolean isOrphan, long nowNanos) {
         plan.values().forEach(load -> observe(load, plan, swarm, nowNanos));
         ledNanos = isOrphan && wasOrphan ? ledNanos : nowNanos;
         wasOrphan = isOrphan;
@@ -172,7 +173,7 @@ final class Admissions {
     }
 
     /** Tells the requests that still wait why, if that is news. */
-    void explain(Map<String, Load> plan, SwarmPicture swarm) {
+    void explain(Map<String, Load> plan, SwarmReports swarm) {
         for (Hold hold : holds.values()) {
             String why = hold.at == null ? reason(hold.wish.file(), plan, swarm) : hold.told;
             if (!why.equals(hold.told)) {
@@ -182,7 +183,7 @@ final class Admissions {
         }
     }
 
-    private void observe(Load load, Map<String, Load> plan, SwarmPicture swarm, long nowNanos) {
+    private void observe(Load load, Map<String, Load> plan, SwarmReports swarm, long nowNanos) {
         Runner runner = swarm.foremost(load);
         boolean mayGetRoom = runner.state() == Runner.State.LACKS_ROOM
                 && plan.keySet().stream().anyMatch(other -> !other.equals(load.file()) && !swarm.isPinned(other));
@@ -205,13 +206,13 @@ final class Admissions {
     }
 
     /** A leader that makes no reports is taken to be ready. */
-    static boolean isServed(Load load, SwarmPicture swarm) {
+    static boolean isServed(Load load, SwarmReports swarm) {
         return !swarm.serving(load).isEmpty()
                 || swarm.foremost(load).leader() instanceof NodeId leader
                         && !swarm.reports().containsKey(leader);
     }
 
-    private boolean isOpen(Load load, SwarmPicture swarm) {
+    private boolean isOpen(Load load, SwarmReports swarm) {
         return proven.contains(load.file()) || isServed(load, swarm);
     }
 
@@ -234,7 +235,7 @@ final class Admissions {
         effects.accept(new ResidencyEffect.Refuse(hold.wish.request(), why));
     }
 
-    static String reason(String file, Map<String, Load> plan, SwarmPicture swarm) {
+    static String reason(String file, Map<String, Load> plan, SwarmReports swarm) {
         Load load = plan.get(file);
         String name = swarm.name(file);
         if (load != null && load.leaving()) {

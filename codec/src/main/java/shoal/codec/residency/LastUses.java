@@ -38,7 +38,7 @@ final class LastUses {
     }
 
     /** {@link Long#MAX_VALUE} if it stays. */
-    long expiryNanos(String file, SwarmPicture swarm) {
+    long expiryNanos(String file, SwarmReports swarm) {
         long keep = wishes.get(file) instanceof Wish wish
                 ? wish.keepMillis()
                 : swarm.isKept(file) ? Demand.FOREVER : DEFAULT_KEEP_MILLIS;

@@ -11,4 +11,9 @@ package shoal.codec.residency;
  * @param pinned whether it must stay, because a machine that cannot ask for it to be loaded may use it
  */
 public record Loadable(
-        String file, String name, String edition, String weights, long bytes, boolean kept, boolean pinned) {}
+        String file, String name, String edition, String weights, long bytes, boolean kept, boolean pinned) {
+    /** A model whose files are not listed yet has its file's name for its weights. */
+    boolean isHashed() {
+        return !weights.equals(file);
+    }
+}

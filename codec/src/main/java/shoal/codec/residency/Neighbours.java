@@ -2,13 +2,19 @@ package shoal.codec.residency;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.DiskReport;
 
-/** The other machines' last reports, and which of them answer. One that may not coordinate talks only to those that may. */
+/**
+ * What the other machines have last said, and which of them answer. This alone decides whether a machine counts as off; only a running
+ * pipeline has heartbeats of its own. A machine that may not coordinate exchanges reports only with those that may, and probes the rest.
+ */
 final class Neighbours {
     private static final long REPLY_NANOS = Duration.ofSeconds(3).toNanos();
     private static final long NEVER = Long.MAX_VALUE;
@@ -16,15 +22,30 @@ final class Neighbours {
     private final Map<NodeId, Neighbour> all = new LinkedHashMap<>();
 
     private static final class Neighbour {
-        SwarmPicture.@Nullable Dated last;
+        SwarmReports.@Nullable Dated last;
         long replyByNanos = NEVER;
+        long heardNanos = Long.MIN_VALUE;
+        DiskReport disk = DiskReport.NONE;
+        boolean hasToldDisk;
+        boolean isPartner;
+
+        /** Whether it has answered without a report. */
+        boolean mute;
+
         boolean silent;
         boolean due = true;
     }
 
-    void are(List<NodeId> machines) {
+    /** @param partners those that get this machine's reports */
+    void are(List<NodeId> partners, List<NodeId> others) {
+        List<NodeId> machines =
+                Stream.concat(partners.stream(), others.stream()).toList();
         all.keySet().retainAll(machines);
-        machines.forEach(id -> all.computeIfAbsent(id, _ -> new Neighbour()));
+        for (NodeId id : machines) {
+            Neighbour machine = all.computeIfAbsent(id, _ -> new Neighbour());
+            machine.due |= machine.isPartner != partners.contains(id);
+            machine.isPartner = partners.contains(id);
+        }
     }
 
     /** Returns whether the report is that machine's newest. */
@@ -33,16 +54,36 @@ final class Neighbours {
         if (machine == null) {
             return false;
         }
-        machine.due |= machine.silent;
-        machine.silent = false;
-        machine.replyByNanos = NEVER;
+        machine.due |= machine.silent || machine.mute;
+        answered(machine, false, nowNanos);
         boolean isNews = machine.last == null
                 || machine.last.report().boot() != report.boot()
                 || machine.last.report().serial() < report.serial();
         if (isNews) {
-            machine.last = new SwarmPicture.Dated(report, nowNanos);
+            machine.last = new SwarmReports.Dated(report, nowNanos);
         }
         return isNews;
+    }
+
+    void answered(NodeId id, long nowNanos) {
+        if (all.get(id) instanceof Neighbour machine) {
+            answered(machine, true, nowNanos);
+        }
+    }
+
+    private static void answered(Neighbour machine, boolean isMute, long nowNanos) {
+        machine.silent = false;
+        machine.mute = isMute;
+        machine.heardNanos = nowNanos;
+        machine.replyByNanos = NEVER;
+    }
+
+    void told(ResidencyInput.Disk news) {
+        if (all.get(news.machine()) instanceof Neighbour machine && (news.isCurrent() || !machine.hasToldDisk)) {
+            machine.disk = news.report();
+            machine.hasToldDisk = news.isCurrent();
+            machine.due |= machine.silent && news.isCurrent();
+        }
     }
 
     void unreachable(NodeId id) {
@@ -58,12 +99,28 @@ final class Neighbours {
     }
 
     void tellAll(boolean silentToo) {
-        all.values().forEach(machine -> machine.due |= silentToo || !machine.silent);
+        all.values()
+                .forEach(
+                        machine -> machine.due |= machine.isPartner && (silentToo || !machine.silent && !machine.mute));
+    }
+
+    void askAll() {
+        all.values().forEach(machine -> machine.due = true);
+    }
+
+    /** Every machine that does not count as off has been heard since then. */
+    long confirmedNanos() {
+        return all.values().stream()
+                .filter(machine -> !machine.silent)
+                .mapToLong(machine -> machine.heardNanos)
+                .min()
+                .orElse(NEVER);
     }
 
     void expire(long nowNanos) {
         for (Neighbour machine : all.values()) {
             if (nowNanos >= machine.replyByNanos) {
+                machine.hasToldDisk &= machine.silent;
                 machine.silent = true;
                 machine.replyByNanos = NEVER;
             }
@@ -83,14 +140,33 @@ final class Neighbours {
         return due;
     }
 
-    boolean isSilent(NodeId id) {
-        return all.get(id) instanceof Neighbour machine && machine.silent;
+    boolean isPartner(NodeId id) {
+        return all.get(id) instanceof Neighbour machine && machine.isPartner;
     }
 
-    Map<NodeId, SwarmPicture.Dated> reports() {
-        var reports = new LinkedHashMap<NodeId, SwarmPicture.Dated>();
+    boolean makesNoReports(NodeId id) {
+        return all.get(id) instanceof Neighbour machine && (machine.silent || machine.mute);
+    }
+
+    Map<NodeId, SwarmPicture.Seen> seen() {
+        var seen = new HashMap<NodeId, SwarmPicture.Seen>();
+        all.forEach((id, machine) -> seen.put(
+                id,
+                new SwarmPicture.Seen(
+                        machine.silent
+                                ? SwarmPicture.Presence.OFF
+                                : machine.heardNanos == Long.MIN_VALUE
+                                        ? SwarmPicture.Presence.UNHEARD
+                                        : SwarmPicture.Presence.ON,
+                        machine.disk,
+                        machine.hasToldDisk)));
+        return seen;
+    }
+
+    Map<NodeId, SwarmReports.Dated> reports() {
+        var reports = new LinkedHashMap<NodeId, SwarmReports.Dated>();
         all.forEach((id, machine) -> {
-            if (!machine.silent && machine.last != null) {
+            if (machine.isPartner && !machine.silent && !machine.mute && machine.last != null) {
                 reports.put(id, machine.last);
             }
         });

@@ -20,13 +20,13 @@ final class OwnRunners {
 
     private static final class Running {
         final ResidencyEffect.Start start;
-        final String edition;
+        final Loadable model;
         Runner runner = Runner.STARTING;
         ResidencyEffect.@Nullable Steer steered;
 
-        Running(ResidencyEffect.Start start, String edition) {
+        Running(ResidencyEffect.Start start, Loadable model) {
             this.start = start;
-            this.edition = edition;
+            this.model = model;
         }
     }
 
@@ -44,19 +44,20 @@ final class OwnRunners {
     }
 
     /** Returns whether one has started or stopped. */
-    boolean follow(Map<String, Load> plan, SwarmPicture swarm) {
+    boolean follow(Map<String, Load> plan, SwarmReports swarm) {
         boolean may = swarm.coordinators().contains(self);
         boolean changed = false;
         for (Running each : List.copyOf(all.values())) {
             String file = each.start.file();
             Load load = plan.get(file);
             boolean stays = load != null
-                    && load.edition().equals(each.edition)
+                    && load.edition().equals(each.model.edition())
+                    && !hasWrongWeights(each, swarm.models().get(file))
                     && each.start.replica() == isReplica(load, swarm, each.start.replica());
             if (!may || !stays && !each.runner.busy()) {
                 all.remove(file);
                 effects.accept(new ResidencyEffect.Stop(
-                        file, load == null || !load.edition().equals(each.edition)));
+                        file, load == null || !load.edition().equals(each.model.edition())));
                 changed = true;
             }
         }
@@ -75,7 +76,7 @@ final class OwnRunners {
                         replica || self.equals(load.starter()),
                         replica,
                         List.copyOf(swarm.reports().keySet()));
-                all.put(file, new Running(start, load.edition()));
+                all.put(file, new Running(start, model));
                 effects.accept(start);
                 changed = true;
             }
@@ -86,8 +87,16 @@ final class OwnRunners {
         return changed;
     }
 
+    /** The roster can name a model before the list has its files, or while the list still has those of its predecessor. */
+    private static boolean hasWrongWeights(Running running, @Nullable Loadable now) {
+        return now != null
+                && now.isHashed()
+                && !now.weights().equals(running.model.weights())
+                && (running.model.isHashed() || running.runner.state() == Runner.State.NOT_FOUND);
+    }
+
     /** The others let go of this machine's node first, or the two would contend for it. */
-    private boolean isReplica(Load load, SwarmPicture swarm, boolean already) {
+    private boolean isReplica(Load load, SwarmReports swarm, boolean already) {
         return load.replicas().contains(self)
                 && (already
                         || swarm.all()
@@ -95,7 +104,7 @@ final class OwnRunners {
                                 .allMatch(echo -> echo.replicas().contains(self)));
     }
 
-    private void steer(Running running, Load load, SwarmPicture swarm) {
+    private void steer(Running running, Load load, SwarmReports swarm) {
         var barred = new HashSet<>(load.replicas());
         swarm.runners(load).forEach((id, runner) -> {
             if (runner.replica()) {

@@ -46,7 +46,7 @@ public final class Replicas {
         sharedNanos.keySet().retainAll(files);
     }
 
-    List<NodeId> review(Load load, SwarmPicture swarm, long nowNanos) {
+    List<NodeId> review(Load load, SwarmReports swarm, long nowNanos) {
         String file = load.file();
         int running = swarm.running(file);
         long shared = sharedNanos.merge(file, nowNanos, (before, now) -> running > 1 ? now : before);

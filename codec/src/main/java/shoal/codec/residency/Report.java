@@ -88,6 +88,12 @@ public record Report(
                 out,
                 runners.entrySet(),
                 each -> out.putText(each.getKey()).putText(each.getValue().why()));
+        put(
+                out,
+                runners.entrySet().stream()
+                        .filter(each -> each.getValue().card() != null)
+                        .toList(),
+                each -> Objects.requireNonNull(each.getValue().card()).write(out.putText(each.getKey())));
         return new Frame.Residency(out.asBuffer());
     }
 
@@ -140,8 +146,10 @@ public record Report(
         /** An older machine's report ends before what its coordinators say. */
         Report withWords(Report report) {
             Map<String, String> words = in.remaining() == 0 ? Map.of() : map(this::text, this::text);
+            Map<String, CoordinatorCard> cards =
+                    in.remaining() == 0 ? Map.of() : map(this::text, () -> CoordinatorCard.read(in));
             var runners = new HashMap<>(report.runners);
-            runners.replaceAll((file, runner) -> runner.saying(words.getOrDefault(file, "")));
+            runners.replaceAll((file, runner) -> runner.saying(words.getOrDefault(file, ""), cards.get(file)));
             return new Report(
                     report.boot,
                     report.serial,

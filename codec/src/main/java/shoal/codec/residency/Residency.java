@@ -1,8 +1,10 @@
 package shoal.codec.residency;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,9 +12,11 @@ import java.util.Set;
 import java.util.stream.Stream;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
+import shoal.codec.member.Member;
+import shoal.codec.models.DiskReport;
 
 /**
- * Loading on demand, as one machine takes part in it. Machines exchange {@link Report}s. The first coordinator of the roster that answers
+ * Keeps one process's {@link SwarmPicture}, and takes its part in loading on demand. Machines exchange {@link Report}s. The first coordinator of the roster that answers
  * is the {@link Steward}, and the others copy its plan. A model is loaded while coordinators run for it.
  *
  * <p>Nothing is stored and nothing is elected. Each side of a partition has a steward. When they meet, the earlier one first takes over the
@@ -23,6 +27,9 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private static final long BEAT_NANOS = Duration.ofSeconds(1).toNanos();
 
     private static final long REST_NANOS = Duration.ofSeconds(30).toNanos();
+
+    /** A picture that is read again within this time is not refreshed for it. */
+    private static final long FRESH_NANOS = Duration.ofSeconds(2).toNanos();
 
     /** A handful settle any input. No report, however wrong, may hold the event loop for ever. */
     private static final int MAX_STEPS = 32;
@@ -37,6 +44,12 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private final Admissions admissions;
     private final OwnRunners runners;
 
+    private final Map<NodeId, List<CoordinatorCard>> polled = new LinkedHashMap<>();
+    private final Deque<Long> looks = new ArrayDeque<>();
+    private Inventory inventory = Inventory.NONE;
+    private DiskReport disk = DiskReport.NONE;
+    private List<NodeId> partners = List.of();
+    private long staleNanos;
     private Map<String, Loadable> models = Map.of();
     private List<NodeId> coordinators = List.of();
     private Map<String, Load> plan = Map.of();
@@ -77,9 +90,25 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         return followed != 0 && !isOrphan;
     }
 
+    public SwarmPicture picture(long nowNanos) {
+        Map<NodeId, SwarmPicture.Seen> machines = neighbours.seen();
+        machines.put(self, new SwarmPicture.Seen(SwarmPicture.Presence.ON, disk, true));
+        List<String> order = List.copyOf(models.keySet());
+        Stream<CoordinatorCard> reported =
+                reports(nowNanos).cards().sorted(Comparator.comparingInt(card -> order.indexOf(card.file())));
+        Stream<CoordinatorCard> madeUp = polled.values().stream()
+                .flatMap(List::stream)
+                .filter(card -> !(machines.get(card.coordinator()) instanceof SwarmPicture.Seen seen)
+                        || seen.presence() != SwarmPicture.Presence.OFF);
+        List<CoordinatorCard> cards = Stream.concat(reported, madeUp)
+                .sorted(Comparator.comparing(card -> !card.coordinator().equals(self)))
+                .toList();
+        return new SwarmPicture(self, inventory, machines, cards, hasSteward(), states(nowNanos));
+    }
+
     /** The most recently used model comes first. */
     public List<ModelState> states(long nowNanos) {
-        SwarmPicture swarm = picture(nowNanos);
+        SwarmReports swarm = reports(nowNanos);
         return Stream.concat(plan.keySet().stream(), models.keySet().stream().filter(swarm::isAwaited))
                 .distinct()
                 .sorted(Comparator.comparingLong(uses::usedNanos).reversed())
@@ -87,7 +116,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 .toList();
     }
 
-    private ModelState state(String file, SwarmPicture swarm, long nowNanos) {
+    private ModelState state(String file, SwarmReports swarm, long nowNanos) {
         String reason = Admissions.reason(file, plan, swarm);
         if (!(plan.get(file) instanceof Load load)) {
             return new ModelState(file, ModelState.Phase.WAITING, reason, null, 0, List.of(), List.of());
@@ -118,7 +147,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         for (int step = 0; step < MAX_STEPS && advance(nowNanos); step++) {
             changed = true;
         }
-        SwarmPicture swarm = picture(nowNanos);
+        SwarmReports swarm = reports(nowNanos);
         admissions.explain(plan, swarm);
         busy = plan.keySet().stream().filter(swarm::isBusy).toList();
         if (!kept.equals(plan.keySet())) {
@@ -126,6 +155,10 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             effects.add(new ResidencyEffect.Keep(kept));
         }
         tell(changed, swarm, nowNanos);
+        while (!looks.isEmpty() && looks.getFirst() <= neighbours.confirmedNanos()) {
+            looks.removeFirst();
+            effects.add(new ResidencyEffect.Confirmed());
+        }
         return effects;
     }
 
@@ -136,7 +169,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
 
     /** Each part reads the report that the one before has changed. */
     private boolean advance(long nowNanos) {
-        SwarmPicture swarm = picture(nowNanos);
+        SwarmReports swarm = reports(nowNanos);
         return decide(swarm, nowNanos)
                 || runners.follow(plan, swarm)
                 || admissions.review(plan, swarm, isOrphan, nowNanos);
@@ -151,25 +184,50 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             case ResidencyInput.Unload(String file) -> admissions.used(file, 0, nowNanos);
             case ResidencyInput.Ran(long run, Runner runner) -> runners.ran(run, runner);
             case ResidencyInput.Holds(Set<String> files) -> held = files;
+            case Inventory known -> {
+                inventory = known;
+                meet();
+            }
             case ResidencyInput.Heard(NodeId from, Report report) -> {
                 if (neighbours.heard(from, report, nowNanos)) {
                     noteUses(report, nowNanos);
                 }
-                return false;
             }
-            case ResidencyInput.Stirred(NodeId machine) -> {
-                neighbours.tell(machine);
-                return false;
-            }
-            case ResidencyInput.Unreachable(NodeId machine) -> {
-                neighbours.unreachable(machine);
-                return false;
-            }
-            case ResidencyInput.Tick() -> {
-                return false;
-            }
+            case ResidencyInput.Answered(NodeId machine) -> neighbours.answered(machine, nowNanos);
+            case ResidencyInput.Stirred(NodeId machine) -> neighbours.tell(machine);
+            case ResidencyInput.Unreachable(NodeId machine) -> neighbours.unreachable(machine);
+            case ResidencyInput.Cards(NodeId coordinator, List<CoordinatorCard> cards) ->
+                polled.compute(coordinator, (_, _) -> cards.isEmpty() ? null : cards);
+            case ResidencyInput.Disk own when own.machine().equals(self) -> disk = own.report();
+            case ResidencyInput.Disk other -> neighbours.told(other);
+            case ResidencyInput.Look(boolean confirms) -> look(confirms, nowNanos);
+            case ResidencyInput.Tick() -> {}
         }
-        return true;
+        return input instanceof ResidencyInput.Swarm
+                || input instanceof ResidencyInput.Acquire
+                || input instanceof ResidencyInput.Release
+                || input instanceof ResidencyInput.Unload
+                || input instanceof ResidencyInput.Ran
+                || input instanceof ResidencyInput.Holds;
+    }
+
+    private void look(boolean confirms, long nowNanos) {
+        if (confirms) {
+            looks.add(nowNanos);
+            neighbours.askAll();
+        } else if (nowNanos >= staleNanos) {
+            staleNanos = nowNanos + FRESH_NANOS;
+            neighbours.tellAll(false);
+        }
+    }
+
+    private void meet() {
+        neighbours.are(
+                partners,
+                inventory.members().stream()
+                        .map(Member::id)
+                        .filter(id -> !id.equals(self))
+                        .toList());
     }
 
     private void know(ResidencyInput.Swarm swarm) {
@@ -185,8 +243,11 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         }
         models = now;
         coordinators = swarm.coordinators();
-        neighbours.are((coordinators.contains(self) ? swarm.machines() : coordinators)
-                .stream().filter(id -> !id.equals(self)).toList());
+        partners = (coordinators.contains(self)
+                        ? swarm.machines()
+                        : swarm.machines().contains(self) ? coordinators : List.<NodeId>of())
+                .stream().filter(id -> !id.equals(self)).toList();
+        meet();
     }
 
     private void noteUses(Report report, long nowNanos) {
@@ -200,16 +261,16 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         });
     }
 
-    private SwarmPicture picture(long nowNanos) {
-        Map<NodeId, SwarmPicture.Dated> reports = neighbours.reports();
-        reports.put(self, new SwarmPicture.Dated(report(nowNanos), nowNanos));
-        return new SwarmPicture(models, reports, coordinators);
+    private SwarmReports reports(long nowNanos) {
+        Map<NodeId, SwarmReports.Dated> reports = neighbours.reports();
+        reports.put(self, new SwarmReports.Dated(report(nowNanos), nowNanos));
+        return new SwarmReports(models, reports, coordinators);
     }
 
     /** Makes or copies the plan, and returns whether that or its author has changed. */
-    private boolean decide(SwarmPicture swarm, long nowNanos) {
+    private boolean decide(SwarmReports swarm, long nowNanos) {
         NodeId first = coordinators.stream()
-                .filter(id -> !neighbours.isSilent(id))
+                .filter(id -> !neighbours.makesNoReports(id))
                 .findFirst()
                 .orElse(null);
         isOrphan = first == null;
@@ -217,7 +278,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             return adopt(boot, withForeignLoads(swarm), nowNanos)
                     || adopt(boot, steward.review(plan, swarm, nowNanos), nowNanos);
         }
-        if (first == null || !(swarm.reports().get(first) instanceof SwarmPicture.Dated(Report report, long _))) {
+        if (first == null || !(swarm.reports().get(first) instanceof SwarmReports.Dated(Report report, long _))) {
             return false;
         }
         isOrphan = report.steward() != report.boot();
@@ -234,10 +295,10 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     }
 
     /** Also takes back a load that was ended while a machine with running answers was out of reach. */
-    private Map<String, Load> withForeignLoads(SwarmPicture swarm) {
+    private Map<String, Load> withForeignLoads(SwarmReports swarm) {
         var all = new LinkedHashMap<>(plan);
         for (NodeId id : coordinators) {
-            if (swarm.reports().get(id) instanceof SwarmPicture.Dated(Report report, long _)) {
+            if (swarm.reports().get(id) instanceof SwarmReports.Dated(Report report, long _)) {
                 report.plan().stream()
                         .filter(load -> report.steward() != boot || swarm.isBusy(load.file()))
                         .forEach(load -> all.putIfAbsent(load.file(), load.started()));
@@ -267,7 +328,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         return true;
     }
 
-    private void tell(boolean changed, SwarmPicture swarm, long nowNanos) {
+    private void tell(boolean changed, SwarmReports swarm, long nowNanos) {
         boolean waits = models.keySet().stream().anyMatch(swarm::isAwaited);
         boolean beats = nowNanos >= beatNanos;
         if (changed || beats) {
@@ -275,7 +336,12 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             searchNanos = searches ? nowNanos + REST_NANOS : searchNanos;
             neighbours.tellAll(searches);
         }
-        neighbours.takeDue(nowNanos).forEach(id -> effects.add(new ResidencyEffect.Exchange(id, report(nowNanos))));
+        neighbours
+                .takeDue(nowNanos)
+                .forEach(id -> effects.add(
+                        neighbours.isPartner(id)
+                                ? new ResidencyEffect.Exchange(id, report(nowNanos))
+                                : new ResidencyEffect.Probe(id)));
         boolean isLively = waits || !busy.isEmpty() || plan.values().stream().anyMatch(Load::leaving);
         long expiry = plan.keySet().stream()
                 .mapToLong(file -> uses.expiryNanos(file, swarm))

@@ -10,6 +10,12 @@ public sealed interface ResidencyEffect {
     /** Send this machine's report. The other replies with its own. */
     record Exchange(NodeId with, Report report) implements ResidencyEffect {}
 
+    /** Find out whether a machine is there that exchanges no reports with this one. */
+    record Probe(NodeId machine) implements ResidencyEffect {}
+
+    /** Every machine that seemed to be on has answered or fallen silent since the oldest open {@link ResidencyInput.Look}. */
+    record Confirmed() implements ResidencyEffect {}
+
     /**
      * Start a coordinator, after all earlier effects for that model.
      *

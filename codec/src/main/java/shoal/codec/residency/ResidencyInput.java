@@ -3,9 +3,25 @@ package shoal.codec.residency;
 import java.util.List;
 import java.util.Set;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.DiskReport;
 
 /** What can happen to a {@link Residency}. */
-public sealed interface ResidencyInput {
+public sealed interface ResidencyInput
+        permits Inventory,
+                ResidencyInput.Swarm,
+                ResidencyInput.Acquire,
+                ResidencyInput.Release,
+                ResidencyInput.Unload,
+                ResidencyInput.Heard,
+                ResidencyInput.Answered,
+                ResidencyInput.Stirred,
+                ResidencyInput.Unreachable,
+                ResidencyInput.Ran,
+                ResidencyInput.Holds,
+                ResidencyInput.Cards,
+                ResidencyInput.Disk,
+                ResidencyInput.Look,
+                ResidencyInput.Tick {
     /**
      * @param machines all that may ask, this one included
      * @param coordinators those that may coordinate, in the roster's order
@@ -28,7 +44,10 @@ public sealed interface ResidencyInput {
     /** A connection to that machine has come or gone. */
     record Stirred(NodeId machine) implements ResidencyInput {}
 
-    /** It cannot be dialled, or its version makes no reports. */
+    /** It is there, but makes no reports to this machine. */
+    record Answered(NodeId machine) implements ResidencyInput {}
+
+    /** It cannot be dialled. */
     record Unreachable(NodeId machine) implements ResidencyInput {}
 
     /** @param run as in {@link ResidencyEffect.Start} */
@@ -36,6 +55,19 @@ public sealed interface ResidencyInput {
 
     /** Layers of these models are in this machine's memory. */
     record Holds(Set<String> files) implements ResidencyInput {}
+
+    /** All that a role, or a version whose reports have no cards, says of its models. It is empty once that is gone. */
+    record Cards(NodeId coordinator, List<CoordinatorCard> cards) implements ResidencyInput {}
+
+    /** @param isCurrent false for what an earlier process has noted */
+    record Disk(NodeId machine, DiskReport report, boolean isCurrent) implements ResidencyInput {}
+
+    /**
+     * Someone reads the picture, so it should be fresh.
+     *
+     * @param confirms whether {@link ResidencyEffect.Confirmed} is awaited
+     */
+    record Look(boolean confirms) implements ResidencyInput {}
 
     record Tick() implements ResidencyInput {}
 }

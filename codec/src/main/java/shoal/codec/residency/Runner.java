@@ -15,6 +15,7 @@ import shoal.codec.base.NodeId;
  * @param nodes those that compute its pipeline
  * @param candidates the nodes that could each become a replica, the best first
  * @param why what a load waits for, or why it cannot go on, as a sentence without a full stop; empty if it says nothing
+ * @param card null from a version that sends none, and until the coordinator has started
  */
 public record Runner(
         State state,
@@ -24,7 +25,8 @@ public record Runner(
         boolean busy,
         List<NodeId> nodes,
         List<NodeId> candidates,
-        String why) {
+        String why,
+        @Nullable CoordinatorCard card) {
     private static final int MAX_WHY_CHARACTERS = 300;
 
     public static final Runner STARTING = new Runner(State.STARTING, null, null, false, false, List.of(), List.of());
@@ -64,7 +66,19 @@ public record Runner(
         this(state, weights, leader, replica, busy, nodes, candidates, "");
     }
 
-    Runner saying(String words) {
-        return new Runner(state, weights, leader, replica, busy, nodes, candidates, words);
+    public Runner(
+            State state,
+            @Nullable Hash256 weights,
+            @Nullable NodeId leader,
+            boolean replica,
+            boolean busy,
+            List<NodeId> nodes,
+            List<NodeId> candidates,
+            String why) {
+        this(state, weights, leader, replica, busy, nodes, candidates, why, null);
+    }
+
+    Runner saying(String words, @Nullable CoordinatorCard told) {
+        return new Runner(state, weights, leader, replica, busy, nodes, candidates, words, told);
     }
 }

@@ -49,7 +49,7 @@ final class Steward {
     private final Map<String, Loadable> known = new HashMap<>();
 
     private Map<String, Load> plan = new LinkedHashMap<>();
-    private SwarmPicture swarm = new SwarmPicture(Map.of(), Map.of(), List.of());
+    private SwarmReports swarm = new SwarmReports(Map.of(), Map.of(), List.of());
     private List<String> line = List.of();
     private long numbers;
     private long settledNanos;
@@ -72,7 +72,7 @@ final class Steward {
         displaced.clear();
     }
 
-    Map<String, Load> review(Map<String, Load> before, SwarmPicture now, long nanos) {
+    Map<String, Load> review(Map<String, Load> before, SwarmReports now, long nanos) {
         plan = new LinkedHashMap<>(before);
         swarm = now;
         nowNanos = nanos;

@@ -1,112 +1,220 @@
 package shoal.codec.residency;
 
-import java.time.Duration;
 import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.DiskReport;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.models.ModelList;
+import shoal.codec.models.Survey;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.wire.ModelPreset;
 
 /**
- * The swarm at one moment, by the reports of the machines that answer.
+ * The swarm at one moment, as one process knows it: who is there, which models exist, and who holds and serves them. {@link Residency}
+ * keeps it. Lists, the status, the page and {@link Routing} read it.
  *
- * @param reports this machine's own among them
- * @param coordinators the machines that may coordinate, in the order in which they become the steward
+ * @param machines the members
+ * @param cards of the coordinators that answer, this process's first
+ * @param hasSteward whether a request could have its model loaded now
+ * @param loads the most recently used first
  */
-record SwarmPicture(Map<String, Loadable> models, Map<NodeId, Dated> reports, List<NodeId> coordinators) {
-    record Dated(Report report, long nanos) {}
-
-    Stream<Report> all() {
-        return reports.values().stream().map(Dated::report);
+public record SwarmPicture(
+        NodeId self,
+        Inventory inventory,
+        Map<NodeId, Seen> machines,
+        List<CoordinatorCard> cards,
+        boolean hasSteward,
+        List<ModelState> loads) {
+    public enum Presence {
+        /** It has not had the time to answer since this process started. */
+        UNHEARD,
+        ON,
+        OFF
     }
 
-    long memoryBytes() {
-        return all().mapToLong(Report::memoryBytes).sum();
+    /** @param hasToldDisk whether {@code disk} is from after it was last off */
+    public record Seen(Presence presence, DiskReport disk, boolean hasToldDisk) {}
+
+    /**
+     * How a model is, whichever machine coordinates it.
+     *
+     * @param file empty if there is no model to speak of
+     * @param leader null if no coordinator is known to lead
+     */
+    public record Overview(
+            String file,
+            boolean ready,
+            String trouble,
+            @Nullable NodeId leader) {}
+
+    public Presence presence(NodeId machine) {
+        return machines.get(machine) instanceof Seen seen ? seen.presence : Presence.OFF;
     }
 
-    /** Those of an earlier load of the model are left out. */
-    Map<NodeId, Runner> runners(Load load) {
-        var found = new LinkedHashMap<NodeId, Runner>();
-        for (NodeId id : coordinators) {
-            if (reports.get(id) instanceof Dated(Report report, long _)
-                    && report.echo(load).isPresent()
-                    && report.runners().get(load.file()) instanceof Runner runner) {
-                found.put(id, runner);
-            }
-        }
-        return found;
+    public Survey survey(ModelList list) {
+        return new Survey(
+                list,
+                inventory.members().stream()
+                        .map(member -> machines.get(member.id()) instanceof Seen seen
+                                ? new Survey.Seen(member, seen.presence == Presence.ON && seen.hasToldDisk, seen.disk)
+                                : new Survey.Seen(member, false, DiskReport.NONE))
+                        .toList());
     }
 
-    /** The coordinator that says most about the model. */
-    Runner foremost(Load load) {
-        return runners(load).values().stream()
-                .min(Comparator.comparing(Runner::state).thenComparing(Runner::replica))
-                .orElse(Runner.STARTING);
+    /** The picture for a request that another machine has handed on, and that must go no further. */
+    public SwarmPicture alone() {
+        return with(this::isOwn);
     }
 
-    /** The coordinators that take new requests, the pipeline's first. */
-    List<NodeId> serving(Load load) {
-        return runners(load).entrySet().stream()
-                .filter(each -> each.getValue().state() == Runner.State.READY
-                        && each.getValue().replica() == load.replicas().contains(each.getKey()))
-                .sorted(Comparator.comparing(each -> each.getValue().replica()))
-                .map(Map.Entry::getKey)
+    public SwarmPicture others() {
+        return with(card -> !isOwn(card));
+    }
+
+    private SwarmPicture with(Predicate<CoordinatorCard> which) {
+        return new SwarmPicture(
+                self, inventory, machines, cards.stream().filter(which).toList(), hasSteward, loads);
+    }
+
+    public boolean isOwn(CoordinatorCard card) {
+        return card.coordinator().equals(self);
+    }
+
+    public Stream<CoordinatorCard> cardsOf(String file) {
+        return cards.stream().filter(card -> card.file().equals(file));
+    }
+
+    /** The coordinators that an answer could go on with, now or once they have found the model. */
+    public List<NodeId> coordinatorsOf(String file) {
+        return Stream.concat(cardsOf(file), cardsOf(""))
+                .map(CoordinatorCard::coordinator)
                 .toList();
     }
 
-    private Stream<Demand> demands(String file) {
-        return all().flatMap(report -> Stream.ofNullable(report.demands().get(file)));
+    /** For each model that a coordinator has found, the one to ask about it. */
+    public List<CoordinatorCard> speakers() {
+        return found().sorted()
+                .map(file -> cardsOf(file)
+                        .filter(card -> card.facts() != null)
+                        .min(CoordinatorCard.BEST_FIRST)
+                        .orElseThrow())
+                .toList();
     }
 
-    int running(String file) {
-        return demands(file)
-                .flatMap(demand -> demand.running().values().stream())
-                .mapToInt(count -> count)
-                .sum();
+    private Stream<String> found() {
+        return cards.stream()
+                .filter(card -> card.facts() != null)
+                .map(CoordinatorCard::file)
+                .distinct();
     }
 
-    int runningAt(String file, NodeId coordinator) {
-        return demands(file)
-                .mapToInt(demand -> demand.running().getOrDefault(coordinator, 0))
-                .sum();
+    /** The swarm's models, and those of roles. One that was removed is not listed while its last answers end. */
+    public List<ModelCard> models() {
+        Stream<String> ofRoles = found().filter(file -> cardsOf(file)
+                .anyMatch(card -> inventory.member(card.coordinator()).isEmpty()));
+        return Stream.concat(inventory.models().stream().map(SwarmModel::servedFile), ofRoles)
+                .distinct()
+                .map(this::model)
+                .toList();
     }
 
-    boolean isBusy(String file) {
-        return running(file) > 0
-                || all().anyMatch(report -> report.runners().get(file) instanceof Runner runner && runner.busy());
+    /** The models that have a coordinator, under their files' names. */
+    public List<ModelCard> running() {
+        return found().map(file -> model(file, ModelPreset.NONE)).toList();
     }
 
-    /** {@link Long#MAX_VALUE} if no request waits for it. */
-    long waitsSinceNanos(String file) {
-        long since = Long.MAX_VALUE;
-        for (Dated each : reports.values()) {
-            if (each.report().demands().get(file) instanceof Demand demand && demand.waitedMillis() >= 0) {
-                since = Math.min(
-                        since,
-                        each.nanos() - Duration.ofMillis(demand.waitedMillis()).toNanos());
-            }
+    public ModelCard model(String file) {
+        return model(file, inventory.model(file).map(SwarmModel::preset).orElse(ModelPreset.NONE));
+    }
+
+    /** Only a coordinator that takes requests knows how much context its nodes hold. */
+    private ModelCard model(String file, ModelPreset preset) {
+        ModelFacts listed = inventory.model(file).map(SwarmModel::facts).orElse(ModelFacts.UNKNOWN);
+        ModelFacts facts = cardsOf(file)
+                .flatMap(card -> Stream.ofNullable(card.facts()))
+                .findFirst()
+                .orElse(listed);
+        List<CoordinatorCard> accepting =
+                cardsOf(file).filter(card -> card.duty().takesRequests()).toList();
+        int context = accepting.stream()
+                .flatMap(card -> Stream.ofNullable(card.facts()))
+                .map(ModelFacts::contextLength)
+                .filter(tokens -> tokens > 0)
+                .findFirst()
+                .orElse(facts.contextLength());
+        return new ModelCard(
+                file,
+                accepting.stream().anyMatch(CoordinatorCard::isReady),
+                !accepting.isEmpty(),
+                facts.with(context, facts.chatTemplate().isEmpty() ? listed.chatTemplate() : facts.chatTemplate()),
+                preset);
+    }
+
+    /** The file of the model that is listed under a name. Any other name stays as it is. */
+    public String fileOf(String name) {
+        return new ModelName(name)
+                .among(inventory.models())
+                .map(SwarmModel::servedFile)
+                .orElse(name);
+    }
+
+    /** @param name one that no model has stands for this process's first running model */
+    public Overview overview(String name) {
+        String named = fileOf(name);
+        boolean exists = inventory.model(named).isPresent() || found().anyMatch(named::equals);
+        String file = exists ? named : firstRunning();
+        return cardsOf(file)
+                .min(Comparator.comparing((CoordinatorCard card) -> !(isOwn(card) && card.leads()))
+                        .thenComparing(CoordinatorCard.BEST_FIRST))
+                .map(card -> new Overview(
+                        file,
+                        card.isReady(),
+                        card.isReady() || !card.trouble().isEmpty()
+                                ? card.trouble()
+                                : "the swarm is not ready; shoal status says why.",
+                        card.leads() ? card.coordinator() : null))
+                .orElseGet(() -> new Overview(file, false, whyUnloaded(file), null));
+    }
+
+    private String firstRunning() {
+        List<CoordinatorCard> own = alone().cards;
+        Stream<ModelCard> running = (own.isEmpty() ? cards : own).stream().map(card -> model(card.file()));
+        return (inventory.isOwner()
+                        ? running.findFirst()
+                        : running.min(ModelCard.FOR_CHAT.thenComparing(ModelCard::file)))
+                .map(ModelCard::file)
+                .orElse("");
+    }
+
+    private String whyUnloaded(String file) {
+        if (!hasSteward) {
+            return "no coordinator of the swarm answers. Switch on the owner's machine, or another that can take over.";
         }
-        return since;
+        if (inventory.models().isEmpty()) {
+            return "the swarm has no model yet. Add one: shoal pull MODEL";
+        }
+        return loads.stream()
+                .filter(load -> (file.isEmpty() || load.file().equals(file))
+                        && !load.reason().isEmpty())
+                .map(load -> load.reason() + ".")
+                .findFirst()
+                .orElse(inventory
+                                .model(file)
+                                .map(model -> model.name() + " is not")
+                                .orElse("no model is") + " loaded. A request loads it, and so does shoal run.");
     }
 
-    boolean needsStandbys(String file) {
-        return demands(file).anyMatch(Demand::resumable);
-    }
-
-    boolean isAwaited(String file) {
-        return waitsSinceNanos(file) != Long.MAX_VALUE;
-    }
-
-    boolean isPinned(String file) {
-        return models.get(file) instanceof Loadable model && model.pinned();
-    }
-
-    boolean isKept(String file) {
-        return models.get(file) instanceof Loadable model && model.kept();
-    }
-
-    String name(String file) {
-        return models.get(file) instanceof Loadable model ? model.name() : file;
+    /** A swarm that keeps no model loaded is healthy as long as it can load one. */
+    public Overview health() {
+        Overview first = overview("");
+        boolean keepsOne = loads.stream()
+                .anyMatch(load -> load.phase() != ModelState.Phase.LEAVING
+                        && inventory.model(load.file()).filter(SwarmModel::kept).isPresent());
+        return !first.ready && hasSteward && !keepsOne ? new Overview("", true, "", null) : first;
     }
 }

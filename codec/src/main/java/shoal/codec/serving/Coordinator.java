@@ -10,12 +10,14 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.Succession;
@@ -23,6 +25,8 @@ import shoal.codec.pipeline.Upkeep;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.Way;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.residency.Runner;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
@@ -120,6 +124,31 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             return Duty.STANDING_BY;
         }
         return now < takesOverUntilNanos ? Duty.TAKING_OVER : Duty.NOT_READY;
+    }
+
+    /** What other machines are told of it. */
+    public CoordinatorCard card(NodeId self, String file, ModelFacts facts, long now) {
+        return new CoordinatorCard(
+                self, file, facts, duty(now), engine != null, ready() != null ? "" : whyNotReady(), true);
+    }
+
+    /**
+     * How its model's load is.
+     *
+     * @param couldFit whether the model would fit if the others left
+     * @param knowsAll whether every machine has answered. One that is slow to may have the memory that is missing
+     */
+    public Runner.State loadState(BooleanSupplier couldFit, boolean knowsAll) {
+        if (engine == null) {
+            return succession.leader() == null ? Runner.State.STARTING : Runner.State.STANDS_BY;
+        }
+        if (upkeep.lacksMemory() && couldFit.getAsBoolean()) {
+            return Runner.State.LACKS_ROOM;
+        }
+        if (upkeep.isStuck() && knowsAll) {
+            return Runner.State.STUCK;
+        }
+        return accepting() != null ? Runner.State.READY : Runner.State.LOADING;
     }
 
     /** The pipeline that stands, or null. */

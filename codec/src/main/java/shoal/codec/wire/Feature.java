@@ -50,7 +50,11 @@ public enum Feature {
     /** The sender takes {@link Frame.Computing} from stages. */
     PROGRESS(null),
     /** The sender knows {@link StreamKind#WORK}, {@link Frame.Delivery} and {@link Frame.CopySlice}; it may still refuse them. */
-    URGENCY(null);
+    URGENCY(null),
+    /** The sender's {@link Frame.Residency} has its coordinators' cards, so nobody needs to poll it for its models. */
+    CARDS(null),
+    /** The sender follows the acts of a swarm's administrators. */
+    ADMINISTRATORS(null);
 
     private final @Nullable StreamKind stream;
 

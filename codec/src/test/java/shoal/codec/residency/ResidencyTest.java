@@ -221,10 +221,12 @@ class ResidencyTest {
         Report report = residency.report(simulation.nowNanos());
         ByteBuffer bytes = report.toFrame().report();
         assertEquals(report, Report.of(new Frame.Residency(bytes)));
-        int older = bytes.remaining() - 1 - 3 * report.runners().size(); // It ends before what the coordinators say.
+        int withoutCards = bytes.remaining() - 1;
+        int older = withoutCards - 1 - 3 * report.runners().size(); // It ends before what the coordinators say.
+        assertEquals(report, Report.of(new Frame.Residency(bytes.slice(0, withoutCards))));
         assertEquals(report, Report.of(new Frame.Residency(bytes.slice(0, older))));
         IntStream.range(1, bytes.remaining())
-                .filter(length -> length != older)
+                .filter(length -> length != older && length != withoutCards)
                 .forEach(length -> assertThrows(
                         MalformedException.class, () -> Report.of(new Frame.Residency(bytes.slice(0, length)))));
     }

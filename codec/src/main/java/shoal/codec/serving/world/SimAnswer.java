@@ -60,6 +60,7 @@ final class SimAnswer {
     private final Consumer<Input<RequestEvent>> owner;
     private final List<Integer> received = new ArrayList<>();
     private @Nullable End attempt;
+    private Runnable release = () -> {};
     private long lastTokenNanos;
     private boolean isAccepted;
     private boolean over;
@@ -126,12 +127,17 @@ final class SimAnswer {
                 .filter(host -> host.spec.coordinates())
                 .map(host -> host.id)
                 .toList()));
-        owner.accept(new Input.Begin<>(null));
+        if (cluster.models.machines.get(door) instanceof SimResidency machine) {
+            release = machine.route(first -> owner.accept(new Input.Begin<>(first)));
+        } else {
+            owner.accept(new Input.Begin<>(null));
+        }
     }
 
     void cancel() {
         if (!over) {
             over = true;
+            release.run();
             door.tell("cancels " + name);
             owner.accept(new Input.Cancel<>());
         }
@@ -242,6 +248,7 @@ final class SimAnswer {
     private void end(RequestEvent last) {
         Violation.unless(!over, name + " ends twice");
         over = true;
+        release.run();
         if (attempt != null) {
             attempt.close();
         }

@@ -124,6 +124,9 @@ final class SimCoordinator extends SimSurroundings {
                 cluster.reach(hasDraftModel() ? Scenario.Trait.DRAFT_MODEL : Scenario.Trait.DRAFTS);
             }
         }
+        if (!(effect instanceof EngineEffect) && cluster.models.machines.get(host) instanceof SimResidency machine) {
+            host.process().after(0, machine::tellOfCoordinator);
+        }
         switch (effect) {
             case EngineEffect.Send wish -> send(wish);
             case EngineEffect.Tell(long request, RequestEvent event) -> {

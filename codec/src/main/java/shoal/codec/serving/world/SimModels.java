@@ -1,6 +1,7 @@
 package shoal.codec.serving.world;
 
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,10 +20,16 @@ import shoal.codec.residency.Loadable;
  *   <li>No coordinator is stopped while it has an answer. Away from faults, none is stopped while a request is on its way to it.
  *   <li>Away from faults, the small model is never evicted.
  *   <li>After their keep-alives, no model is left on any machine.
+ *   <li>After the faults every machine's picture is true, and all have one list. No pull is left, and no file of a removed model.
+ *   <li>Away from faults, a model that two members pull at once is fetched once.
  * </ul>
  */
 final class SimModels {
     static final String SMALL = "small";
+
+    /** The model of the real coordinators. */
+    static final Loadable REAL = new Loadable("real", "real", "", "real", 0, true, true);
+
     private static final Duration PATIENCE = Duration.ofMinutes(2);
 
     /** A machine that was silent is called again within this time. */
@@ -33,6 +40,9 @@ final class SimModels {
     final List<Loadable> all;
     final Map<SimHost, SimResidency> machines = new LinkedHashMap<>();
 
+    int acquisitions;
+
+    private final Map<SimHost, SimDisk.Stored> disks = new HashMap<>();
     private final boolean isOn;
     private long calmFromNanos;
     private int served;
@@ -61,7 +71,7 @@ final class SimModels {
 
     void start(SimHost host) {
         if (isOn && !host.spec.older()) {
-            var machine = new SimResidency(this, host);
+            var machine = new SimResidency(this, host, disks.computeIfAbsent(host, _ -> new SimDisk.Stored()));
             machines.put(host, machine);
             machine.start();
         }
@@ -94,6 +104,12 @@ final class SimModels {
             cluster.simulation.after(Duration.ofMillis(random.nextInt(12_000)), () -> {
                 if (living().findAny().isPresent()) {
                     any().ask(all.get(random.nextInt(all.size())).file(), random.nextInt(3) * 2_000, () -> {});
+                    String name = "pulled-" + random.nextInt(2);
+                    if (random.nextInt(3) == 0) {
+                        any().disk.remove(name);
+                    } else {
+                        any().disk.pull(name);
+                    }
                 }
             });
         }
@@ -108,6 +124,15 @@ final class SimModels {
                 () -> isCalm() && living().noneMatch(SimResidency::hasRequests),
                 "the requests of the bad minute are not over");
 
+        living().forEach(machine -> machine.confirm(() -> {}));
+        await(() -> living().allMatch(SimResidency::seesTruly), "a picture stays wrong");
+        await(this::disksAreInOrder, "the lists and disks do not settle");
+        cluster.simulation.runFor(Duration.ofSeconds(1)); // A report that is under way would lack the pulls.
+        acquisitions = 0;
+        any().disk.pull("wanted");
+        any().disk.pull("wanted");
+        await(() -> disksAreInOrder() && any().disk.stored.list.find("wanted").isPresent(), "a pull does not end");
+        Violation.unless(acquisitions == 1, "one model is fetched " + acquisitions + " times");
         any().ask(SMALL, Demand.FOREVER, () -> served++);
         await(() -> served == 1, "the small model is not served");
         for (int client = 0; client < 3; client++) {
@@ -120,6 +145,11 @@ final class SimModels {
         Violation.unless(any().has(SMALL), "the small model was evicted");
         any().unload(SMALL);
         await(() -> living().allMatch(SimResidency::isEmpty), "models are left after their keep-alives");
+    }
+
+    private boolean disksAreInOrder() {
+        return living().allMatch(machine -> machine.disk.isInOrder())
+                && living().map(machine -> machine.disk.stored.list).distinct().count() == 1;
     }
 
     private void askUntil(SimResidency machine, BooleanSupplier enough) {

@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.models.Pulls;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.serving.CoordinatorEffect;
 import shoal.codec.serving.EngineEffect;
@@ -63,7 +64,7 @@ class ClusterSimTest {
         var unreached = new HashSet<Object>();
         Stream.of(Scenario.Kind.class, Scenario.Trait.class, Class.forName("shoal.codec.serving.RequestState$Status"))
                 .forEach(kind -> unreached.addAll(List.of(kind.getEnumConstants())));
-        Stream.of(CoordinatorEffect.class, RequestEvent.class, ResidencyEffect.class)
+        Stream.of(CoordinatorEffect.class, RequestEvent.class, ResidencyEffect.class, Pulls.Effect.class)
                 .flatMap(ClusterSimTest::records)
                 .forEach(unreached::add);
         unreached.removeAll(UNSEEN);

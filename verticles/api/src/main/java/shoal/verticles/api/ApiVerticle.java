@@ -41,6 +41,7 @@ import shoal.verticles.api.page.SwarmFeed;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OnDemand;
 import shoal.verticles.api.routing.OwnCoordinator;
+import shoal.verticles.api.routing.Pictures;
 import shoal.verticles.api.routing.ProxyClient;
 import shoal.verticles.api.routing.ProxyServer;
 import shoal.verticles.bus.CommandBus;
@@ -62,7 +63,7 @@ public final class ApiVerticle extends VerticleBase {
     private Supplier<Profile> coordinating;
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
-    private ModelRouter.Membership membership = ModelRouter.Membership.NONE;
+    private boolean isMachine;
 
     private int port;
 
@@ -100,9 +101,9 @@ public final class ApiVerticle extends VerticleBase {
         return this;
     }
 
-    /** Call it before the verticle is deployed. */
-    public ApiVerticle memberOf(ModelRouter.Membership given) {
-        membership = given;
+    /** Call it before the verticle is deployed. @param hasRoster whether its swarm has invitations and loads on demand */
+    public ApiVerticle withRoster(boolean hasRoster) {
+        isMachine = hasRoster;
         return this;
     }
 
@@ -139,15 +140,10 @@ public final class ApiVerticle extends VerticleBase {
     private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
         var bodies = new JsonBodies(vertx);
         var access = new Access(settings, key);
-        var proxy = new ProxyClient(vertx, endpoint, bus, profile, membership.loadsOnDemand());
-        var models = new ModelRouter(
-                bodies,
-                metrics,
-                proxy,
-                inner,
-                own,
-                membership,
-                new OnDemand(bus, membership.loadsOnDemand(), keepAlive));
+        var pictures = new Pictures(bus, inner, isMachine);
+        var proxy = new ProxyClient(
+                endpoint, pictures, own, metrics, profile.cluster().name());
+        var models = new ModelRouter(bodies, pictures, proxy, own, new OnDemand(bus, isMachine, keepAlive));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);
@@ -169,13 +165,13 @@ public final class ApiVerticle extends VerticleBase {
         new LlamaCppRoutes(models, generator, coordinating.get().coordinator().sequences()).mount(router);
         new EmbeddingRoutes(models, bodies, metrics).mount(router);
         new ExpertPredictorRoutes(models).mount(router);
-        new ModelRoutes(bus, bodies, settings, !membership.equals(ModelRouter.Membership.NONE)).mount(router);
+        new ModelRoutes(bus, bodies, settings, isMachine).mount(router);
         CatalogueRoute.mount(router);
 
         status.mount(router);
-        new SwarmFeed(vertx, bus, models, own, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
-        peerRoute.mount(router, models::fileOf);
-        new MemberRoutes(bus, bodies, profile, !membership.equals(ModelRouter.Membership.NONE)).mount(router);
+        new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
+        peerRoute.mount(router, pictures);
+        new MemberRoutes(bus, bodies, profile, isMachine).mount(router);
         exactRoutes(router).forEach(route -> traced.add(route.getPath()));
         router.route().handler(unknown(router));
 

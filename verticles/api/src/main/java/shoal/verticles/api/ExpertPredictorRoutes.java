@@ -7,10 +7,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.expert.GatekeeperTraining;
+import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.ProxyServer;
 import shoal.verticles.bus.Addresses;
@@ -27,7 +27,8 @@ record ExpertPredictorRoutes(ModelRouter models) {
     }
 
     private Future<?> prefetch(RoutingContext request, ObjectNode body, ModelCard model) {
-        return models.coordinator(model)
+        return models.here()
+                .require(model)
                 .ask(Addresses.ANNOUNCE_PROMPT, new Local.AnnouncePrompt(text(body)))
                 // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
                 .map(told -> ProxyServer.asksOnly(request.request())
@@ -61,7 +62,8 @@ record ExpertPredictorRoutes(ModelRouter models) {
                     "permission_denied",
                     "only a machine that may coordinate trains the gatekeeper. Run this on the owner's machine");
         }
-        return models.coordinator(model)
+        return models.here()
+                .require(model)
                 .ask(Addresses.GATEKEEPER, new Local.AskExpertPredictor(clusters))
                 .onSuccess(told -> write(request, told));
     }

@@ -7,9 +7,15 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelState;
+import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodies;
@@ -19,7 +25,6 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.membership.SwarmModel;
 import shoal.verticles.proof.VerdictFolder;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -39,38 +44,49 @@ record StatusRoutes(
         router.get("/metrics").handler(this::metrics);
     }
 
-    /** Answers by this machine's coordinator of the request's model. A member first lets the one that leads answer. */
+    /** The coordinator that leads the request's model answers, and else the one here, or any. */
     private void atCoordinator(RoutingContext request, Function<CommandBus, Future<?>> answer) {
-        models.swarm(request)
-                .compose(own -> (models.isMember() && !own.state().leads()
-                                ? models.forwardToAny(request)
-                                : Future.succeededFuture(false))
-                        .compose(answered -> answered
-                                ? Future.succeededFuture()
-                                : own.bus() instanceof CommandBus here
-                                        ? answer.apply(here)
-                                        : Future.failedFuture(ApiException.notReady(
-                                                own.state().trouble()))))
+        String name = request.request().getParam("model", "");
+        models.pictures()
+                .about(request, name)
+                .compose(swarm -> {
+                    SwarmPicture.Overview model = swarm.overview(name);
+                    CommandBus here =
+                            swarm.alone().cardsOf(model.file()).findAny().isEmpty()
+                                    ? null
+                                    : models.here().orSearching(model.file());
+                    Predicate<CoordinatorCard> knowsMore = card -> card.file().equals(model.file())
+                            && !swarm.self().equals(model.leader())
+                            && (card.leads() || here == null);
+                    return models.proxy()
+                            .offer(request, swarm, knowsMore, status -> status != 503)
+                            .compose(answered -> answered
+                                    ? Future.succeededFuture()
+                                    : here == null
+                                            ? Future.failedFuture(ApiException.notReady(
+                                                    models.pictures().spell(model.trouble())))
+                                            : answer.apply(here).mapEmpty());
+                })
                 .onFailure(request::fail);
     }
 
     private void nodes(RoutingContext request) {
-        models.forwardToLeader(request).onFailure(request::fail).onSuccess(answered -> {
-            if (!answered) {
-                atCoordinator(
-                        request,
-                        here -> here.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
-                                .onSuccess(state -> Replies.write(
-                                        request,
-                                        200,
-                                        withCoordinator(SwarmPages.nodes(state, models), models.overviewOf(state)))));
-            }
-        });
+        atCoordinator(
+                request,
+                here -> here.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
+                        .onSuccess(state -> Replies.write(
+                                request,
+                                200,
+                                withCoordinator(
+                                        SwarmPages.nodes(state, models.pictures()),
+                                        state.leads() ? models.proxy().own() : null))));
     }
 
-    private static ObjectNode withCoordinator(ObjectNode json, ModelRouter.Overview swarm) {
-        if (swarm.coordinator() instanceof NodeId id) {
-            json.putObject("coordinator").put("id", id.toHex()).put("name", swarm.machine());
+    private ObjectNode withCoordinator(ObjectNode json, @Nullable NodeId leader) {
+        if (leader != null) {
+            json.putObject("coordinator")
+                    .put("id", leader.toHex())
+                    .put("name", models.pictures().names().byShortId().getOrDefault(leader.toShortHex(), ""));
         }
         return json;
     }
@@ -79,29 +95,31 @@ record StatusRoutes(
         if (!models.demand().isOn()) {
             throw ApiException.notFound("a coordinator's role keeps its model loaded; shoal up loads models on demand");
         }
-        models.demand().loads().onFailure(request::fail).onSuccess(loads -> {
+        models.pictures().whole(false).onFailure(request::fail).onSuccess(swarm -> {
             ObjectNode json = Replies.object();
             json.putArray("models")
-                    .addAll(loads.models().stream().map(this::load).toList());
+                    .addAll(swarm.loads().stream().map(this::load).toList());
             Replies.write(request, 200, json);
         });
     }
 
     private ObjectNode load(ModelState state) {
-        Optional<SwarmModel> model = models.stored(state.file());
+        Optional<SwarmModel> model = models.pictures().stored(state.file());
         ObjectNode json = Replies.object()
                 .put("name", model.map(SwarmModel::name).orElse(state.file()))
                 .put("state", state.phase().name().toLowerCase(Locale.ROOT))
-                .put("reason", models.spell(state.reason()))
+                .put("reason", models.pictures().spell(state.reason()))
                 .put(
                         "size",
-                        model.map(SwarmModel::facts)
-                                .map(Local.ModelFacts::sizeBytes)
-                                .orElse(0L))
+                        model.map(SwarmModel::facts).map(ModelFacts::sizeBytes).orElse(0L))
                 .put("requests", state.running())
                 .put("expires_in", state.expiresIn() instanceof Duration left ? Long.valueOf(left.toSeconds()) : null);
-        state.nodes().stream().map(id -> models.spell(id.toShortHex())).forEach(json.putArray("machines")::add);
-        state.replicas().stream().map(id -> models.spell(id.toShortHex())).forEach(json.putArray("replicas")::add);
+        state.nodes().stream()
+                .map(id -> models.pictures().spell(id.toShortHex()))
+                .forEach(json.putArray("machines")::add);
+        state.replicas().stream()
+                .map(id -> models.pictures().spell(id.toShortHex()))
+                .forEach(json.putArray("replicas")::add);
         return json;
     }
 
@@ -149,13 +167,17 @@ record StatusRoutes(
     }
 
     void health(RoutingContext request) {
-        models.overview(request).onFailure(request::fail).onSuccess(state -> {
-            ObjectNode health = Replies.object().put("status", state.ready() ? "ok" : "not ready");
-            if (!state.ready()) {
-                health.put("reason", state.trouble());
-            }
-            Replies.write(request, state.ready() ? 200 : 503, withCoordinator(health, state));
-        });
+        models.pictures()
+                .about(request, "")
+                .map(SwarmPicture::health)
+                .onFailure(request::fail)
+                .onSuccess(state -> {
+                    ObjectNode health = Replies.object().put("status", state.ready() ? "ok" : "not ready");
+                    if (!state.ready()) {
+                        health.put("reason", models.pictures().spell(state.trouble()));
+                    }
+                    Replies.write(request, state.ready() ? 200 : 503, withCoordinator(health, state.leader()));
+                });
     }
 
     private void metrics(RoutingContext request) {

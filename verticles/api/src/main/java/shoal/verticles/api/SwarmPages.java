@@ -10,7 +10,7 @@ import shoal.codec.base.LayerRange;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.page.GroupJson;
 import shoal.verticles.api.page.MachineJson;
-import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.api.routing.Pictures;
 import shoal.verticles.bus.Local;
 import shoal.verticles.proof.ProofJson;
 import tools.jackson.databind.JsonNode;
@@ -44,12 +44,12 @@ final class SwarmPages {
                 "sequences is '" + wish.getFirst() + "', allowed are 0.." + MAX_SEQUENCES + ", 0 for many");
     }
 
-    static ObjectNode nodes(Local.SwarmState state, ModelRouter models) {
+    static ObjectNode nodes(Local.SwarmState state, Pictures pictures) {
         ObjectNode all = JSON.createObjectNode()
                 .put("model", state.model())
                 .put("ready", state.ready())
-                .put("reason", state.ready() ? null : models.spell(state.trouble()))
-                .put("remedy", models.remedy(state))
+                .put("reason", state.ready() ? null : pictures.spell(state.trouble()))
+                .put("remedy", pictures.remedy(state))
                 .put("waits_for_nodes", state.waitsForNodes())
                 .put("generations", state.generations());
         ArrayNode nodes = all.putArray("nodes");

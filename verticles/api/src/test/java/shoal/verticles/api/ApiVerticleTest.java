@@ -31,6 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
@@ -69,10 +70,8 @@ final class ApiVerticleTest {
                         null,
                         "test",
                         QuicEndpoint.PROTOCOL)));
-        var facts = new Local.ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
-        bus.answerLocally(
-                Addresses.SWARM_STATE,
-                _ -> Future.succeededFuture(new Local.SwarmState("m", facts, true, true, "", 0, List.of())));
+        var facts = new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
+        FixedPicture.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(Addresses.START_GENERATION, start -> {
             started.complete(Addresses.generation(start.id()));
             return Future.succeededFuture(

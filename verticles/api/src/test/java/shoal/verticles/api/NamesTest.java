@@ -24,11 +24,11 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Endpoint;
-import shoal.codec.member.MachineNames;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Role;
-import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -36,7 +36,6 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.membership.SwarmModel;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -49,7 +48,7 @@ final class NamesTest {
     private static final String GIVEN = "hf.co/who/Small-1B-GGUF:Q4_K_M";
     private static final Local.SwarmState READY = new Local.SwarmState(
             FILE,
-            new Local.ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion")),
+            new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion")),
             true,
             true,
             "",
@@ -61,7 +60,7 @@ final class NamesTest {
     private QuicEndpoint endpoint;
     private int port;
     private volatile Map<String, ModelPreset> presets;
-    private volatile Local.SwarmState state;
+    private volatile Local.SwarmState state = READY;
     private volatile Local.StartGeneration started;
 
     private record Reply(int status, JsonNode body) {}
@@ -85,22 +84,19 @@ final class NamesTest {
                                 QuicEndpoint.PROTOCOL))
                 .await();
         CommandBus bus = CommandBus.install(vertx);
-        bus.answerLocally(Addresses.SWARM_STATE, _ -> Future.succeededFuture(state));
+        FixedPicture.answer(
+                bus,
+                endpoint.nodeId(),
+                () -> state,
+                () -> presets.entrySet().stream()
+                        .map(each ->
+                                new SwarmModel(each.getKey(), each.getValue(), null, null, null, Instant.EPOCH, true))
+                        .toList());
         bus.answerLocally(Addresses.START_GENERATION, start -> {
             started = start;
             return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.BUSY, "busy"));
         });
-        var api = new ApiVerticle(endpoint, bus, profile, null)
-                .memberOf(new ModelRouter.Membership(
-                        () -> "",
-                        () -> presets.entrySet().stream()
-                                .map(each -> new SwarmModel(
-                                        each.getKey(), each.getValue(), null, null, null, Instant.EPOCH, true))
-                                .toList(),
-                        () -> false,
-                        false,
-                        () -> MachineNames.NONE,
-                        false));
+        var api = new ApiVerticle(endpoint, bus, profile, null);
         vertx.deployVerticle(api).await();
         port = URI.create(api.baseUrl()).getPort();
     }

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
@@ -67,11 +68,9 @@ final class ScriptedCoordinator implements AutoCloseable {
                 "test",
                 QuicEndpoint.PROTOCOL);
         endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
-        var facts = new Local.ModelFacts(
+        var facts = new ModelFacts(
                 "", 1, "llama", "F16", 1, 1, 512, "template", List.of("completion", "embedding", "rerank"));
-        bus.answerLocally(
-                Addresses.SWARM_STATE,
-                _ -> Future.succeededFuture(new Local.SwarmState("m", facts, true, true, "", 0, List.of())));
+        FixedPicture.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(Addresses.START_GENERATION, this::generate);
         bus.answerLocally(Addresses.TOKENIZE, wish -> {
             asked.add(wish);

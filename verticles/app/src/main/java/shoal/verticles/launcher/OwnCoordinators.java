@@ -5,7 +5,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import shoal.codec.residency.ResidencyEffect;
+import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.Runner;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.Addresses;
@@ -40,7 +42,12 @@ public final class OwnCoordinators {
         start(
                 new Coordination(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, List::of),
                 new ResidencyEffect.Start(0, "", false, false, List.of()),
-                _ -> {});
+                runner -> process.bus()
+                        .tell(
+                                Addresses.PICTURE_NEWS,
+                                new ResidencyInput.Cards(
+                                        process.peers().nodeId(),
+                                        Stream.ofNullable(runner.card()).toList())));
     }
 
     public synchronized void start(Coordination wish, ResidencyEffect.Start task, Consumer<Runner> listener)

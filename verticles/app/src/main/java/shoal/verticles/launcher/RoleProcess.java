@@ -226,11 +226,6 @@ public final class RoleProcess {
         }
     }
 
-    /** What it gives to models; 0 if it computes nothing. */
-    public long memoryBytes() {
-        return host instanceof StageHost stages ? stages.memoryBytes() : 0;
-    }
-
     /** Whether it has layers in memory, which it would hand over before it ends. */
     public boolean holdsLayers() {
         StageHost stages = host;

@@ -13,12 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
-import shoal.codec.member.MachineNames;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
-import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.command.CommandVerticle;
@@ -36,6 +34,7 @@ import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.picture.PictureVerticle;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.power.AwakeVerticle;
@@ -132,6 +131,9 @@ record RoleVerticles(
             all.add(courtesy);
             inUse = courtesy::isInUse;
         }
+        if (book != null || role == Role.COORDINATOR) {
+            all.add(new PictureVerticle(quic, bus, profile, stages == null ? 0 : stages.memoryBytes()));
+        }
         all.add(new CommandVerticle(quic, bus, profile, role, files, machine(inUse), software));
         if (role == Role.COORDINATOR || stages != null) {
             all.add(new GuardVerticle(quic, bus, profile, role));
@@ -165,12 +167,13 @@ record RoleVerticles(
     }
 
     /** The HTTP server of a coordinator, or of a machine that may ask; it starts last. */
-    @Nullable ApiVerticle api(OwnCoordinators own) {
+    @Nullable
+    ApiVerticle api(OwnCoordinators own) {
         boolean asks = book == null ? role == Role.COORDINATOR : book.right().includes(Right.ASK);
         return !asks || !profile.api().enabled()
                 ? null
                 : new ApiVerticle(quic, bus, profile, apiKey())
-                        .memberOf(membership())
+                        .withRoster(book != null)
                         .inMachine(
                                 tracker == null ? null : tracker.addresses().getFirst(),
                                 () -> own.all().stream()
@@ -178,19 +181,6 @@ record RoleVerticles(
                                         .map(Coordination::profile)
                                         .orElse(profile))
                         .tracedBy(tracer);
-    }
-
-    private ModelRouter.Membership membership() {
-        SwarmBook known = book;
-        return known == null
-                ? ModelRouter.Membership.NONE
-                : new ModelRouter.Membership(
-                        known::name,
-                        known.models()::all,
-                        () -> known.roster().charter().isPrivate(),
-                        !known.isOwner(),
-                        () -> MachineNames.of(known.roster()),
-                        true);
     }
 
     private CommandVerticle.Machine machine(BooleanSupplier inUse) {

@@ -13,6 +13,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.models.SwarmModel;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.residency.ResidencyEffect;
@@ -26,7 +27,6 @@ import shoal.verticles.coordinator.nodes.Commands;
 import shoal.verticles.coordinator.placement.Placer;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmModel;
 import shoal.verticles.peer.Peers;
 
 /** Answers {@link Addresses#FORECAST} by planning as the model's coordinator will, without starting one. One event loop. */
@@ -37,10 +37,10 @@ final class ForecastVerticle extends VerticleBase {
     private final Peers peers;
     private final CommandBus bus;
     private final SwarmBook book;
-    private final ResidencyVerticle.Coordinations coordinations;
+    private final LoadingVerticle.Coordinations coordinations;
     private final Commands commands;
 
-    ForecastVerticle(Peers peers, CommandBus bus, SwarmBook book, ResidencyVerticle.Coordinations coordinations) {
+    ForecastVerticle(Peers peers, CommandBus bus, SwarmBook book, LoadingVerticle.Coordinations coordinations) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.Roster;
+import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
@@ -26,7 +27,6 @@ import shoal.verticles.coordinator.model.ModelOrigin;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmModel;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.Reach;
 import shoal.verticles.quic.QuicEndpoint;
@@ -69,11 +69,11 @@ final class MachineProcess implements AutoCloseable {
                 settings.software(),
                 book,
                 started -> {
+                    LoadingVerticle.Coordinations coordinations =
+                            (model, task) -> coordination(model, task, coordinatorKeys);
+                    RoleProcess.Running node = started.running();
+                    node.deploy(new LoadingVerticle(started, book, coordinations));
                     if (book.right().includes(Right.ASK)) {
-                        ResidencyVerticle.Coordinations coordinations =
-                                (model, task) -> coordination(model, task, coordinatorKeys);
-                        RoleProcess.Running node = started.running();
-                        node.deploy(new ResidencyVerticle(started, book, coordinations));
                         node.deploy(new ForecastVerticle(node.peers(), node.bus(), book, coordinations));
                     }
                 },
@@ -97,16 +97,16 @@ final class MachineProcess implements AutoCloseable {
                     .set("torrent.links=")
                     .set("coordinator.standby=" + !task.leads());
             keys.accept(model, reader);
-            if (!model.kept()) {
+            if (model.weights() != null) {
                 reader.set("coordinator.mmproj=" + ProjectorNames.NONE);
             }
             if (!model.kept() || task.replica()) {
                 reader.set("coordinator.warmUpSeconds=0"); // A request waits already.
             }
         });
-        ModelOrigin origin = !model.kept() && model.weights() instanceof Frame.FileEntry file
+        ModelOrigin origin = model.weights() instanceof Frame.FileEntry file
                 ? new ModelOrigin(
-                        new Frame.FileEntry(file.infoHash(), file.piecesRoot(), model.file(), file.size()),
+                        new Frame.FileEntry(file.infoHash(), file.piecesRoot(), model.servedFile(), file.size()),
                         model.projector(),
                         0)
                 : new ModelOrigin(
@@ -218,7 +218,8 @@ final class MachineProcess implements AutoCloseable {
     }
 
     /** The page's address, or null on a machine that may not ask. */
-    @Nullable String page() {
+    @Nullable
+    String page() {
         String api = started().api();
         return api == null ? null : api.substring(0, api.lastIndexOf('/'));
     }

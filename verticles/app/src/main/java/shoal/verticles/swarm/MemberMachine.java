@@ -12,6 +12,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.wire.Right;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.RoleProcess;
@@ -54,11 +55,10 @@ public final class MemberMachine implements AutoCloseable {
                     SettingScope.apply(book.roster().charter(), reader);
                     reader.option("the roster", "bootstrap", bootstraps(Stream.of(book.owner(), book.machine())));
                 },
-                listener);
+                listener.andThen(bus -> bus.listen(Addresses.MIRRORED, _ -> mirrored.run())));
         RoleProcess.Running node = process.running();
         String page = machine.page();
         node.deploy(new ModelsVerticle(node.peers(), node.bus(), node.profile(), node.store(), book));
-        node.deploy(new ModelMirror(node.peers(), node.bus(), book, mirrored));
         node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page), departure, started));
         addresses.start();
         return page;

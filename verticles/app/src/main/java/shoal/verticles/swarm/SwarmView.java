@@ -3,21 +3,18 @@ package shoal.verticles.swarm;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
-import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
-import shoal.codec.wire.Frame;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Right;
-import shoal.codec.wire.StreamKind;
-import shoal.verticles.api.routing.ProxyClient;
-import shoal.verticles.bus.Addresses;
+import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.client.CoordinatorPages;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
@@ -28,11 +25,8 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** What one machine can tell about its swarm, as the JSON of {@code shoal status}. */
 public final class SwarmView {
-    private static final Duration CALL_TIMEOUT = Duration.ofSeconds(2);
-
     private final Peers peers;
     private final SwarmBook book;
-    private final ProxyClient proxy;
     private final Context loop;
     private final CommandBus bus;
     private final @Nullable String page;
@@ -42,12 +36,12 @@ public final class SwarmView {
         this.page = page;
         peers = node.peers();
         bus = node.bus();
-        proxy = new ProxyClient(peers.vertx(), peers, node.bus(), node.profile(), true);
         loop = peers.vertx().getOrCreateContext();
     }
 
     /** Null on a machine that may not ask. */
-    @Nullable String page() {
+    @Nullable
+    String page() {
         return page;
     }
 
@@ -77,40 +71,52 @@ public final class SwarmView {
 
     /** Returns the roster, and which members are online. Any thread may call it. */
     Future<ObjectNode> members() {
-        return onLoop(() -> {
-            ObjectNode json = roster(book);
-            List<Future<?>> calls = json.path("members")
-                    .valueStream()
-                    .<Future<?>>map(member -> call((ObjectNode) member))
-                    .toList();
+        return picture(true).compose(this::members);
+    }
 
-            return Future.join(calls).otherwiseEmpty().map(json);
+    private Future<ObjectNode> members(SwarmPicture swarm) {
+        return peers.connected().map(connected -> {
+            ObjectNode json = roster(book);
+            for (JsonNode member : json.path("members")) {
+                NodeId id = NodeId.parse(member.path("id").asString());
+                boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON;
+                ObjectNode row = ((ObjectNode) member).put("online", isOn);
+                connected.stream()
+                        .filter(peer -> isOn
+                                && peer.id().equals(id)
+                                && peer.role() != Role.CLIENT
+                                && !id.equals(book.machine()))
+                        .limit(1)
+                        .forEach(peer -> row.put("way", peer.way().toString())
+                                .put("why", peer.way().why()));
+            }
+            return json;
         });
     }
 
     /** Adds what the coordinators report to the {@link #members}. Any thread may call it. */
     public Future<ObjectNode> status() {
-        return members()
-                .compose(json -> loads().map(loads ->
-                        json.put("idle", loads.hasSteward() && loads.models().isEmpty())))
-                .compose(json -> models().map(models -> {
-                    models.forEach(this::name);
-                    json.put("page", page).putArray("models").addAll(models);
-                    return json;
-                }));
+        return picture(true)
+                .compose(swarm -> members(swarm)
+                        .compose(json -> models(swarm).map(models -> {
+                            models.forEach(this::name);
+                            json.put("idle", swarm.hasSteward() && swarm.loads().isEmpty())
+                                    .put("page", page)
+                                    .putArray("models")
+                                    .addAll(models);
+                            return json;
+                        })));
     }
 
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
-    public Future<List<JsonNode>> models() {
-
-        return book.right().includes(Right.ASK)
-                ? onLoop(() -> proxy.askEachModelHereToo("/v1/shoal/nodes"))
-                : Future.succeededFuture(List.of());
+    public Future<List<JsonNode>> models(SwarmPicture swarm) {
+        List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
+        return onLoop(() -> CoordinatorPages.ofEach(peers, asked, "/v1/shoal/nodes", CoordinatorPages.USUAL_BYTES));
     }
 
-    public Future<Local.Loads> loads() {
-        return onLoop(() -> bus.ask(Addresses.LOADS, new Local.AskLoaded()))
-                .otherwise(new Local.Loads(false, List.of()));
+    /** As {@link CommandBus#picture}, on any thread. */
+    public Future<SwarmPicture> picture(boolean confirmed) {
+        return onLoop(() -> bus.picture(confirmed));
     }
 
     /** A pulled model's file has a name that no person has typed. */
@@ -119,20 +125,6 @@ public final class SwarmView {
                 .filter(model ->
                         !model.kept() && model.file().equals(told.path("model").asString("")))
                 .forEach(model -> ((ObjectNode) told).put("name", model.name()));
-    }
-
-    private Future<?> call(ObjectNode member) {
-        NodeId id = NodeId.parse(member.path("id").asString());
-        member.put("online", id.equals(book.machine()));
-        return id.equals(book.machine())
-                ? Future.succeededFuture()
-                : peers.connect(id)
-                        .compose(peer -> peer.ask(StreamKind.DHT, new Frame.Ping(), CALL_TIMEOUT)
-                                .map(peer))
-                        .timeout(CALL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                        .onSuccess(peer -> member.put("online", true)
-                                .put("way", peer.way().toString())
-                                .put("why", peer.way().why()));
     }
 
     private <T> Future<T> onLoop(Supplier<Future<T>> task) {

@@ -17,6 +17,8 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
+import shoal.codec.residency.Runner;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 
@@ -238,13 +240,20 @@ public final class Addresses {
     /** The coordinator answers. */
     public static final Ask<Local.AskWork, Local.Work> WORK = Ask.ofCoordinator("local.work");
 
-    /** To a machine's loading on demand: its clients' requests begin and end. */
-    public static final Topic<ResidencyInput> DEMAND = new Topic<>("local.demand");
+    /** All that changes the picture of the swarm. */
+    public static final Topic<ResidencyInput> PICTURE_NEWS = new Topic<>("local.picture-news");
 
-    /** What becomes of those requests. */
-    public static final Topic<ResidencyEffect> ADMISSION = new Topic<>("local.admission");
+    /** What follows from the picture: for this machine's requests, its coordinators and its memory. */
+    public static final Topic<ResidencyEffect> DECISIONS = new Topic<>("local.decisions");
 
-    public static final Ask<Local.AskLoaded, Local.Loads> LOADS = new Ask<>("local.loads");
+    /** The coordinators of another machine, by their models' files. */
+    public static final Topic<Map<String, Runner>> RUNNERS = new Topic<>("local.runners");
+
+    /** It is answered at once, unless the question wants it confirmed: then within about three seconds. */
+    public static final Ask<ResidencyInput.Look, SwarmPicture> PICTURE = new Ask<>("local.picture");
+
+    /** This machine has come to hold all the models that stay loaded, and hands them out. */
+    public static final Topic<Boolean> MIRRORED = new Topic<>("local.mirrored");
 
     public static final Topic<ResidencyEffect.Steer> STEER = Topic.ofCoordinator("local.steer");
 

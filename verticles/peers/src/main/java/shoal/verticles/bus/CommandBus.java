@@ -27,6 +27,8 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
+import shoal.codec.residency.ResidencyInput;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
@@ -226,6 +228,11 @@ public final class CommandBus {
     }
 
     // --------------------------------------------------------------------------------------- within the process
+
+    /** @param confirmed as in {@link Addresses#PICTURE} */
+    public Future<SwarmPicture> picture(boolean confirmed) {
+        return ask(Addresses.PICTURE, new ResidencyInput.Look(confirmed));
+    }
 
     /** Asks the handler of a local address; the answer takes as long as it takes. */
     public <Q, A> Future<A> ask(Addresses.Ask<Q, A> address, Q question) {

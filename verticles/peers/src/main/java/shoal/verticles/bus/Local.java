@@ -30,7 +30,7 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.codec.residency.ModelState;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -600,31 +600,6 @@ public sealed interface Local {
             return all.toByteArray();
         }
     }
-
-    /**
-     * What clients are told about a model.
-     *
-     * @param digest the pieces root of its file, in hex
-     * @param contextLength as it is served, which the profile may shorten
-     * @param chatTemplate its source; empty if the model has none
-     * @param capabilities by Ollama's names: completion, insert, tools, thinking, embedding; and rerank
-     */
-    record ModelFacts(
-            String digest,
-            long sizeBytes,
-            String architecture,
-            String quantization,
-            int layers,
-            int hidden,
-            int contextLength,
-            String chatTemplate,
-            List<String> capabilities) {}
-
-    /**
-     * @param hasSteward whether a request could have its model loaded now
-     * @param models the most recently used first
-     */
-    record Loads(boolean hasSteward, List<ModelState> models) implements Local {}
 
     /** A token, its bytes, and how likely the model held it. */
     record Logprob(int token, byte[] bytes, float logProbability) {}

@@ -5,7 +5,8 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.LinkedHashMap;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
@@ -16,19 +17,17 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
+import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Local;
 import shoal.verticles.disk.AtomicFile;
 
 /** The swarm's models as this machine knows them. Reading never blocks, and any thread may. */
 public final class ModelBook {
-    /** A member needs this right to change the list. */
-    public static final Right TO_CHANGE = Right.COMPUTE;
-
     private static final Logger LOG = LoggerFactory.getLogger(ModelBook.class);
 
     private final SwarmBook book;
@@ -45,45 +44,39 @@ public final class ModelBook {
         list = read(store);
     }
 
-    /** Those that can be asked for. The ones that {@code up} has named come first, in its order. */
+    /**
+     * Those that can be asked for. The roster says which of them stay loaded, and these come first, in its order. It may name one before
+     * the list has it.
+     */
     public List<SwarmModel> all() {
         Charter charter = book.roster().charter();
-        ModelList now = list;
-        var all = new LinkedHashMap<String, SwarmModel>();
-        for (String file : charter.models()) {
-            ModelPreset preset = charter.presetOf(file);
-            if (now.stillHas(file, preset)) {
-                ModelEntry entry = now.find(ModelList.nameOf(file, preset)).orElse(null);
-                // The owner may have changed the file since the entry was written, so its hashes are left to the
-                // bootstrap.
-                all.put(
-                        file,
-                        new SwarmModel(
-                                file,
-                                entry != null && book.isOwner() ? entry.preset() : preset,
-                                null,
-                                null,
-                                entry == null ? null : facts(entry),
-                                entry == null || entry.stamp() == 0 ? opened : Instant.ofEpochMilli(entry.stamp()),
-                                true));
-            }
-        }
-        for (ModelEntry entry : now.entries()) {
-            boolean lacksTexts = entry.withheld() && book.right() == Right.COORDINATE;
-            if (entry.state() == ModelEntry.State.PULLED && !lacksTexts && entry.files() instanceof ModelFiles files) {
-                all.putIfAbsent(
-                        entry.file(),
-                        new SwarmModel(
-                                entry.file(),
-                                entry.preset(),
-                                files.weights(),
-                                files.projector(),
-                                facts(entry),
-                                Instant.ofEpochMilli(entry.stamp()),
-                                false));
-            }
-        }
-        return List.copyOf(all.values());
+        var presets = new HashMap<String, ModelPreset>();
+        charter.models().stream()
+                .filter(file -> list.find(ModelList.nameOf(file, charter.presetOf(file)))
+                        .isEmpty())
+                .forEach(file -> presets.put(file, charter.presetOf(file)));
+        return list.resuming(presets).listed().stream()
+                .filter(entry -> charter.models().contains(entry.file())
+                        || entry.state() == ModelEntry.State.PULLED
+                                && entry.files() != null
+                                && !(entry.withheld() && book.right() == Right.COORDINATE))
+                .sorted(Comparator.comparing(
+                        entry -> Integer.toUnsignedLong(charter.models().indexOf(entry.file()))))
+                .map(entry -> model(entry, charter.models().contains(entry.file())))
+                .toList();
+    }
+
+    /** The owner takes what {@code up} has named from its links, since the file may have changed while the machine was off. */
+    private SwarmModel model(ModelEntry entry, boolean isKept) {
+        ModelFiles files = isKept && book.isOwner() ? null : entry.files();
+        return new SwarmModel(
+                entry.file(),
+                isKept && !book.isOwner() ? book.roster().charter().presetOf(entry.file()) : entry.preset(),
+                files == null ? null : files.weights(),
+                files == null ? null : files.projector(),
+                facts(entry),
+                entry.stamp() == 0 ? opened : Instant.ofEpochMilli(entry.stamp()),
+                isKept);
     }
 
     /** The weights of those that generate text. */
@@ -96,14 +89,14 @@ public final class ModelBook {
                 .toList();
     }
 
-    private static Local.@Nullable ModelFacts facts(ModelEntry entry) {
+    private static @Nullable ModelFacts facts(ModelEntry entry) {
         ModelFiles files = entry.files();
         if (files == null) {
             return null;
         }
         ModelFiles.Facts facts = files.facts();
         String template = entry.preset().chatTemplate();
-        return new Local.ModelFacts(
+        return new ModelFacts(
                 files.root().toHex(),
                 files.weights().size(),
                 facts.architecture(),

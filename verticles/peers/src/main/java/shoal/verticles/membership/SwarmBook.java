@@ -10,6 +10,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
@@ -214,12 +215,15 @@ public final class SwarmBook {
 
             @Override
             public List<Feature> features() {
-                if (!isMachine || !right().includes(Right.COMPUTE)) {
-                    return isMachine ? List.of(Feature.MODELS) : List.of();
-                }
-                return isOwner()
-                        ? List.of(Feature.MODELS, Feature.MACHINE, Feature.RESIDENCY, Feature.RENDEZVOUS)
-                        : List.of(Feature.MODELS, Feature.MACHINE, Feature.RESIDENCY);
+                return Stream.of(Feature.MODELS, Feature.CARDS, Feature.RESIDENCY, Feature.MACHINE, Feature.RENDEZVOUS)
+                        .filter(feature -> isMachine
+                                && switch (feature) {
+                                    case RESIDENCY -> right().includes(Right.ASK);
+                                    case MACHINE -> right().includes(Right.COMPUTE);
+                                    case RENDEZVOUS -> isOwner();
+                                    default -> true;
+                                })
+                        .toList();
             }
 
             @Override

@@ -163,7 +163,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 Addresses.PROOF,
                 wish -> new PipelineProof(engine, upkeep.groups(), commands, profile)
                         .prove(driver.serving(), Objects.requireNonNull(driver.accepting()), wish));
-        tenancy = new Tenancy(endpoint, profile, driver, upkeep, task, listener);
+        tenancy = new Tenancy(endpoint, profile, driver, upkeep, task, listener, projectors);
         bus.listen(Addresses.STEER, tenancy::steer);
         bus.listen(Addresses.ROOM_CHANGED, _ -> tenancy.roomChanged());
         bus.answerLocally(Addresses.RETIRE, wish -> {
@@ -176,6 +176,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         }
         long modelBytes = origin.weights() instanceof Frame.FileEntry file ? file.size() : origin.rosterBytes();
         meeting = upkeep.start().compose(_ -> tenancy.meet(modelBytes));
+        tenancy.report();
         findModel();
         return Future.succeededFuture();
     }
@@ -219,6 +220,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                     String reason = String.valueOf(failure.getMessage());
                     if (driver.troubled(reason)) {
                         LOG.warn("{}", Upkeep.retryNotice(reason));
+                        tenancy.report();
                     }
                     vertx.setTimer(Upkeep.RETRY.toMillis(), _ -> findModel());
                 });
@@ -242,8 +244,8 @@ public final class CoordinatorVerticle extends VerticleBase {
         boolean wantsSibling = profile.coordinator().drafting() && !drafts.hasModel() && model.embedder() == null;
         driver.begin(model, new Coordinator(world.settings(), world), this::carryOut, this::failed);
         upkeep.found(model);
-        tenancy.found();
         bus.tell(Addresses.COORDINATES, model.name());
+        tenancy.found();
         driver.feed(new Succession.Input.Begin(!profile.coordinator().standby()));
         vertx.setPeriodic(1000, _ -> {
             tenancy.report();

@@ -13,21 +13,26 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Replicas;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.Runner;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
+import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.images.ProjectorFinder;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.nodes.Members;
 import shoal.verticles.coordinator.placement.Placer;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.Peers;
 
 /** A coordinator's side of loading on demand: it reports how it is, and shares its nodes with other models and replicas. One event loop. */
@@ -49,6 +54,7 @@ final class Tenancy {
     private final Members members;
     private final ResidencyEffect.Start task;
     private final Consumer<Runner> listener;
+    private final ProjectorFinder projectors;
 
     /** What each node had for this model when the pipeline was set up. */
     private final Map<NodeId, Long> offered = new HashMap<>();
@@ -67,7 +73,9 @@ final class Tenancy {
             CoordinatorDriver driver,
             ReconcilerDriver upkeep,
             ResidencyEffect.Start task,
-            Consumer<Runner> listener) {
+            Consumer<Runner> listener,
+            ProjectorFinder projectors) {
+        this.projectors = projectors;
         this.peers = peers;
         this.profile = profile;
         this.driver = driver;
@@ -215,7 +223,10 @@ final class Tenancy {
                     task.replica(),
                     false,
                     List.of(),
-                    List.of());
+                    List.of(),
+                    "",
+                    new CoordinatorCard(
+                            peers.nodeId(), task.file(), null, Duty.NOT_READY, false, driver.whyNotReady(), true));
         }
         List<NodeId> nodes = state.ready() instanceof Pipeline pipeline
                 ? pipeline.hops().stream()
@@ -224,10 +235,12 @@ final class Tenancy {
                         .toList()
                 : List.of();
         boolean busy = state.requestCount() > 0;
-        Runner.State now = stateOf(state);
+        Runner.State now = state.loadState(() -> !task.replica() && upkeep.fitsAlone(), hasMet);
+        Model model = driver.knownModel();
+        ModelFacts facts = model.facts(driver.contextLength(profile), projectors.found() != null);
         return new Runner(
                 now,
-                driver.knownModel().manifest().modelRoot(),
+                model.manifest().modelRoot(),
                 state.succession().leader(),
                 task.replica(),
                 busy,
@@ -237,21 +250,8 @@ final class Tenancy {
                         ? state.upkeep().awaited()
                         : now == Runner.State.STUCK
                                 ? state.upkeep().whyNotReady().replaceFirst("\\.$", "")
-                                : "");
-    }
-
-    private Runner.State stateOf(Coordinator state) {
-        if (state.engine() == null) {
-            return state.succession().leader() == null ? Runner.State.STARTING : Runner.State.STANDS_BY;
-        }
-        if (state.upkeep().lacksMemory() && !task.replica() && upkeep.fitsAlone()) {
-            return Runner.State.LACKS_ROOM;
-        }
-        // A machine that is slow to answer may have the memory that is missing.
-        if (state.upkeep().isStuck() && hasMet) {
-            return Runner.State.STUCK;
-        }
-        return state.accepting() != null ? Runner.State.READY : Runner.State.LOADING;
+                                : "",
+                state.card(peers.nodeId(), model.name(), facts, MachineDriver.nowNanos()));
     }
 
     private long weightsBytes() {

@@ -22,8 +22,11 @@ import shoal.codec.command.CommandException;
 import shoal.codec.member.Member;
 import shoal.codec.models.Delivery;
 import shoal.codec.models.DeliveryProgress;
+import shoal.codec.models.DiskKeeper;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
+import shoal.codec.models.ModelList;
+import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
@@ -35,7 +38,6 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.bus.ModelOrder;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.hub.DiskSpace;
-import shoal.verticles.membership.ModelBook;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
@@ -150,7 +152,7 @@ final class Deliveries {
     }
 
     Delivery answer(PeerConnection asker, Delivery question) throws IOException {
-        if (!asker.right().includes(ModelBook.TO_CHANGE)) {
+        if (!asker.right().includes(ModelList.TO_CHANGE)) {
             throw new CommandException(ErrorCode.NOT_ALLOWED, "only members that compute may pull models.");
         }
         return switch (question) {

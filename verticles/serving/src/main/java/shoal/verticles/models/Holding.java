@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.metainfo.Pieces;
@@ -24,7 +25,7 @@ import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.Retries;
 
 /**
- * Brings this machine's part of one pulled model: its header, its share, and on a mirror all of it. With the header comes the hash
+ * Brings this machine's part of one model: its header, its share, and on a mirror all of it. With the header comes the hash
  * tree, by which a node can take any layer from the hub while the machine that pulled the model is off.
  */
 final class Holding {
@@ -38,8 +39,7 @@ final class Holding {
     private volatile long owedBytes;
     private volatile String trouble = "";
     private volatile String awaited = "";
-    private volatile boolean running;
-    private volatile boolean done;
+    private volatile boolean hasWarned;
     private volatile boolean ended;
 
     Holding(Host host, ModelFiles files) throws IOException {
@@ -81,33 +81,23 @@ final class Holding {
                 .map(line -> new DiskReport.Wait(files.root(), line));
     }
 
-    boolean isRunning() {
-        return running;
-    }
-
-    /** Begins an attempt if one is due, and returns whether all is here. */
-    boolean advance() {
-        if (!done && !running) {
-            running = true;
-            Host.startThread("model-share", () -> {
-                try {
-                    bring();
-                    done = true;
-                } catch (IOException | RuntimeException failure) {
-                    trouble = owedBytes > 0 ? Host.reason(failure) : "";
-                    LOG.debug("{} is tried again: {}", files.weights().name(), failure.toString());
-                } finally {
-                    awaited = "";
-                    running = false;
-                }
-            });
+    /** One attempt, which blocks. Returns whether all is here. @param isKept whether the model stays loaded */
+    boolean bring(boolean isKept) {
+        try {
+            fetchAll(isKept);
+            return true;
+        } catch (IOException | RuntimeException | Error failure) {
+            trouble = owedBytes > 0 ? Host.reason(failure) : "";
+            LOG.atLevel(isKept && !ended && !hasWarned ? Level.WARN : Level.DEBUG)
+                    .log(
+                            "{} is not whole here yet, and is tried again: {}",
+                            files.weights().name(),
+                            Host.reason(failure));
+            hasWarned = true;
+            return false;
+        } finally {
+            awaited = "";
         }
-        return done;
-    }
-
-    /** Pieces may have been lost, or the machine has become a mirror. */
-    void doubt() {
-        done = false;
     }
 
     void stop() {
@@ -119,7 +109,7 @@ final class Holding {
         host.store().release(files.root(), USER);
     }
 
-    private void bring() throws IOException {
+    private void fetchAll(boolean isKept) throws IOException {
         trouble = "";
         if (!host.disk().hasWhole(files.root())
                 && !files.origins().isEmpty()
@@ -129,11 +119,12 @@ final class Holding {
         }
         owedBytes = 0;
         for (Frame.FileEntry file : files.all()) {
-            // A copy is a convenience, and leaves half of the room to what is needed.
+            // A copy of a model that need not stay loaded is a convenience, and leaves half of the room to what is
+            // needed.
             if (!ended
                     && host.book().models().isMirroredHere()
                     && !host.disk().hasWhole(file.piecesRoot())
-                    && file.size() <= host.disk().room() / 2) {
+                    && (isKept || file.size() <= host.disk().room() / 2)) {
                 fetch(Local.FetchFile.copy(file, host.book().right() == Right.FILES));
             }
         }

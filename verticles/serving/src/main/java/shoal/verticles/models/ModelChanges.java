@@ -10,20 +10,22 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.ModelName;
 import shoal.codec.command.CommandException;
-import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
+import shoal.codec.models.ModelList;
+import shoal.codec.models.Pulls;
+import shoal.codec.models.Survey;
+import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.ModelOrder;
 import shoal.verticles.membership.ModelBook;
-import shoal.verticles.membership.SwarmModel;
 
 /** Carries out clients' orders. Each begins and ends with a survey, so it sees what others changed, and they see its result. It blocks. */
-record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keeper, Deliveries deliveries) {
+record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores keeper, Deliveries deliveries) {
     private static final long FOLLOW_NANOS = 200_000_000;
 
     void carryOut(ModelOrder order) throws IOException {
-        if (!host.book().right().includes(ModelBook.TO_CHANGE)) {
+        if (!host.book().right().includes(ModelList.TO_CHANGE)) {
             throw new CommandException(
                     ErrorCode.NOT_ALLOWED,
                     "this machine was invited only to ask. Change the swarm's models on a member that computes.");
@@ -80,19 +82,18 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
             throw new CommandException(
                     ErrorCode.MALFORMED, entry.name() + " is a copy of " + entry.source() + ". Pull that.");
         }
-        Pull own = isComing ? null : pulls.begin(name, gossip);
-        var step = new ModelOrder.Step(Pull.BEGINNING, 0, 0);
+        Pull own = isComing ? null : pulls.begin(name);
+        var step = new ModelOrder.Step(Pulls.BEGINNING, 0, 0);
         while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
             LockSupport.parkNanos(FOLLOW_NANOS);
-            if (own != null && (own.isRunning() || own.report().failed())) {
-                DiskReport.Pull report = own.report();
-                if (report.failed()) {
-                    throw new CommandException(report.status());
-                }
-                if (!report.isOver(host.list())) {
-                    step = new ModelOrder.Step(report.status(), report.completed(), report.total());
-                    continue;
-                }
+            if (own != null && !own.end().isDone()) {
+                step = pulls.report(own)
+                        .map(now -> new ModelOrder.Step(now.status(), now.completed(), now.total()))
+                        .orElse(step);
+                continue;
+            }
+            if (own != null && !own.end().join().isEmpty()) {
+                throw new CommandException(own.end().join());
             }
             Survey survey = gossip.survey();
             Survey.Standing now = standing(name.shown(), survey)

@@ -21,7 +21,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.models.DiskKeeper;
 import shoal.codec.models.DiskReport;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
@@ -54,14 +56,10 @@ final class ModelDisk {
     private final Path downloadsOfUp;
     private final Set<Hash256> unrestored = ConcurrentHashMap.newKeySet();
 
-    /**
-     * A file that is or was in the list.
-     *
-     * @param name of a model that had it. That name's entry tells later why it has left the list
-     * @param paths the real paths of the file or its parts; none if this machine has only what it fetched from members
-     */
-    record Claim(String hash, String name, List<String> paths) {
-        Hash256 root() {
+    /** @param paths the real paths of the file or its parts */
+    record Claim(String hash, String name, List<String> paths) implements DiskKeeper.Claim {
+        @Override
+        public Hash256 root() {
             return Hash256.parse(hash);
         }
 
@@ -392,7 +390,7 @@ final class ModelDisk {
 
     /** @param header a file that has the model's header; of a set, the first */
     static ModelFiles.Facts facts(Path header, Frame.FileEntry weights, boolean sees) throws IOException {
-        Local.ModelFacts facts = Model.cut(
+        ModelFacts facts = Model.cut(
                         header,
                         weights.name(),
                         weights.piecesRoot(),

@@ -5,14 +5,10 @@ import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,12 +18,17 @@ import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelList;
+import shoal.codec.models.Survey;
+import shoal.codec.residency.ResidencyInput;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
-import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
@@ -40,32 +41,34 @@ final class ModelGossip {
     private static final Logger LOG = LoggerFactory.getLogger(ModelGossip.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
 
-    /** A machine that takes longer counts as off until it answers. */
     private static final long PATIENCE_SECONDS = 3;
 
     private final Context context;
     private final Peers peers;
+    private final CommandBus bus;
     private final SwarmBook book;
     private final Callable<DiskReport> own;
     private final Notes<Heard> heard;
-    private final Map<NodeId, DiskReport> reports = new ConcurrentHashMap<>();
-    private final Map<NodeId, Long> heardNanos = new ConcurrentHashMap<>();
-    private final Set<NodeId> silent = ConcurrentHashMap.newKeySet();
 
     /** What a machine last said of its files, for while it is off. @param report in base64 */
     record Heard(String machine, String report) {}
 
     /** It blocks. */
-    ModelGossip(Context context, Peers peers, SwarmBook book, Callable<DiskReport> own) throws IOException {
+    ModelGossip(Context context, Peers peers, CommandBus bus, SwarmBook book, Callable<DiskReport> own)
+            throws IOException {
+        this.bus = bus;
         this.context = context;
         this.peers = peers;
         this.book = book;
         this.own = own;
         heard = new Notes<>(book.models().folder().resolve("disks.json"), Heard[].class);
         for (Heard each : heard.all()) {
-            reports.put(
-                    new NodeId(Hash256.parse(each.machine)),
-                    DiskReport.parse(Base64.getDecoder().decode(each.report)));
+            bus.tell(
+                    Addresses.PICTURE_NEWS,
+                    new ResidencyInput.Disk(
+                            NodeId.parse(each.machine),
+                            DiskReport.parse(Base64.getDecoder().decode(each.report)),
+                            false));
         }
     }
 
@@ -91,7 +94,7 @@ final class ModelGossip {
         context.runOnContext(_ -> peers.connected().onSuccess(all -> all.forEach(peer -> exchange(peer, false))));
     }
 
-    /** Asks all members, which also brings the lists into step. It blocks. */
+    /** Asks the members that are not known to be off, which also brings the lists into step. It blocks. */
     Survey survey() {
         ModelList list;
         do { // A report from before a change would lack the new model.
@@ -99,53 +102,45 @@ final class ModelGossip {
             Blocking.await(
                     Future.<Void>future(done -> context.runOnContext(_ -> call().onComplete(_ -> done.complete()))));
         } while (!list.equals(book.models().list()));
-        return known(list);
+        return Blocking.await(bus.picture(false)).survey(list);
     }
 
     /** What the other members have said last, without asking them. It blocks on the own disk. */
     Survey lastSurvey() throws Exception {
         ModelList list = book.models().list();
-        reports.put(book.machine(), own.call());
-        return known(list);
+        tell(book.machine(), own.call());
+        return Blocking.await(bus.picture(false)).survey(list);
     }
 
-    private Survey known(ModelList list) {
-        return new Survey(
-                list,
-                book.roster().members().stream()
-                        .map(member -> new Survey.Seen(
-                                member,
-                                !silent.contains(member.id()),
-                                reports.getOrDefault(member.id(), DiskReport.NONE)))
-                        .toList());
+    private boolean tell(NodeId machine, DiskReport report) {
+        bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, true));
+        return true;
     }
 
+    /** The picture says for whom it is worth waiting. */
     private Future<?> call() {
-        var awaited = new ArrayList<Future<?>>();
-        awaited.add(context.executeBlocking(() -> reports.put(book.machine(), own.call()), false));
-        book.roster().members().stream()
-                .map(Member::id)
-                .filter(id -> !id.equals(book.machine()))
-                .forEach(id -> {
-                    Long before = heardNanos.get(id);
-                    Future<?> answered = peers.connect(id)
-                            .compose(peer -> exchange(peer, false))
-                            .onSuccess(_ -> silent.remove(id));
-                    if (!silent.contains(id)) {
-                        awaited.add(answered.timeout(PATIENCE_SECONDS, TimeUnit.SECONDS)
-                                .andThen(result -> {
-                                    // It may have started meanwhile, and called by itself.
-                                    if (result.failed() && Objects.equals(before, heardNanos.get(id))) {
-                                        silent.add(id);
-                                    }
-                                }));
-                    }
-                });
-        return Future.join(awaited);
+        var asked = new HashMap<NodeId, Future<?>>();
+        for (Member member : book.roster().members()) {
+            NodeId id = member.id();
+            asked.put(
+                    id,
+                    id.equals(book.machine())
+                            ? context.executeBlocking(() -> tell(id, own.call()), false)
+                            : peers.connect(id)
+                                    .compose(peer -> exchange(peer, false))
+                                    .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS));
+        }
+        return bus.picture(true).compose(swarm -> {
+            asked.keySet().removeIf(id -> swarm.presence(id) == SwarmPicture.Presence.OFF);
+            return Future.join(List.copyOf(asked.values()));
+        });
     }
 
     private Future<Void> exchange(PeerConnection peer, boolean withList) {
         if (!peer.has(Feature.MODELS)) {
+            if (peer.role() != Role.CLIENT) {
+                tell(peer.id(), DiskReport.NONE);
+            }
             return Future.succeededFuture();
         }
         return context.executeBlocking(() -> news(peer, withList), false)
@@ -173,14 +168,12 @@ final class ModelGossip {
         if (!(frame instanceof Frame.Models news)) {
             throw new MalformedException("frame " + frame.type() + " tells no models");
         }
-        if (news.list().hasRemaining() && peer.right().includes(ModelBook.TO_CHANGE)) {
+        if (news.list().hasRemaining() && peer.right().includes(ModelList.TO_CHANGE)) {
             book.models().merge(ModelList.parse(Frame.copy(news.list())));
         }
         if (book.roster().member(peer.id()).isPresent()) {
             DiskReport report = DiskReport.parse(Frame.copy(news.disk()));
-            reports.put(peer.id(), report);
-            heardNanos.put(peer.id(), System.nanoTime());
-            silent.remove(peer.id());
+            tell(peer.id(), report);
             if (report.held().stream().allMatch(file -> file.owedBytes() == 0)) {
                 String id = peer.id().toHex();
                 heard.replace(

@@ -4,59 +4,56 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import shoal.codec.base.Backoff;
+import java.util.concurrent.Executors;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.models.Delivery;
+import shoal.codec.models.DiskKeeper;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
+import shoal.codec.models.ModelList;
+import shoal.codec.models.Survey;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.inferencestage.StageHost;
-import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 
 /** A machine's part in keeping the swarm's models. One event loop; what blocks runs on workers, or on threads that end with their work. */
 public final class ModelsVerticle extends VerticleBase {
-    private static final Logger LOG = LoggerFactory.getLogger(ModelsVerticle.class);
-    private static final Backoff RETRIES = Backoff.of(Duration.ofMillis(100), Duration.ofSeconds(30));
-
     private final Peers peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final Host host;
-    private final Pulls pulls;
-    private final DiskKeeper keeper;
+    private final Set<String> origins;
     private final Deliveries deliveries;
     private final long memoryBytes;
 
     private Runnable stopListening = () -> {};
-    private long timer = -1;
-    private int attempts;
+    private ModelGossip gossip;
+    private PullRuns pulls;
+    private DiskChores keeper;
     private volatile boolean stopped;
 
     /** It reads the machine's notes, and so blocks. */
+    @SuppressWarnings("NullAway.Init") // they need the verticle's context
     public ModelsVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store, SwarmBook book)
             throws IOException {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
         host = new Host(book, bus, store, new ModelDisk(store, bus, book.models(), System.getenv()), System.getenv());
-        pulls = new Pulls(host, profile.api().allowedPullOrigins());
-        keeper = new DiskKeeper(host, pulls);
+        origins = profile.api().allowedPullOrigins();
         deliveries = new Deliveries(host, peers);
         memoryBytes = StageHost.memoryBytes(profile.compute());
     }
@@ -65,16 +62,17 @@ public final class ModelsVerticle extends VerticleBase {
     public Future<?> start() {
         return vertx.executeBlocking(
                         () -> {
-                            var gossip = new ModelGossip(context, peers, book, () -> keeper.report(memoryBytes));
-                            pulls.resume(gossip, deliveries);
-                            return gossip;
+                            gossip = new ModelGossip(context, peers, bus, book, () -> keeper.report(memoryBytes));
+                            pulls = new PullRuns(host, gossip, origins);
+                            return true;
                         },
                         false)
-                .onSuccess(this::listen);
+                .onSuccess(_ -> keeper = new DiskChores(context, host, pulls, this::addToList))
+                .compose(_ -> vertx.executeBlocking(Executors.callable(() -> pulls.resume(deliveries)), false))
+                .onSuccess(_ -> listen());
     }
 
-    private void listen(ModelGossip gossip) {
-
+    private void listen() {
         peers.onStream(
                 StreamKind.MODELS,
                 Frame.Delivery.class::isInstance,
@@ -93,44 +91,35 @@ public final class ModelsVerticle extends VerticleBase {
                 couldChange -> onThread(() -> ModelListing.json(
                         book.models(),
                         gossip.survey(),
-                        couldChange && book.right().includes(ModelBook.TO_CHANGE))));
+                        couldChange && book.right().includes(ModelList.TO_CHANGE))));
         bus.answerLocally(
                 Addresses.DISK_LIMITS,
                 root -> DiskKeeper.newest(host.list().listed()).get(root) instanceof ModelFiles files
                                 && files.keepers().size() > 1
                         ? onThread(() -> gossip.survey().limits(files))
                         : Future.succeededFuture(Map.<NodeId, List<LayerRange>>of()));
-        bus.listen(
-                Addresses.FETCH_BEGUN,
-                news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot()))
-                        .onSuccess(again -> {
-                            if (again) {
-                                wake(gossip);
-                            }
-                        }));
-        bus.listen(Addresses.FILE_SEEDED, _ -> wake(gossip));
-        bus.answerLocally(Addresses.WHY_LOST, file -> onThread(() -> whyLost(file, gossip)));
-        bus.listen(Addresses.FILE_GONE, _ -> {
-            gossip.spread();
-            wake(gossip);
+        bus.listen(Addresses.FETCH_BEGUN, news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot())));
+        bus.listen(Addresses.FILE_SEEDED, _ -> keeper.stir(false));
+        bus.answerLocally(Addresses.WHY_LOST, file -> onThread(() -> whyLost(file)));
+        bus.listen(Addresses.FILE_GONE, _ -> changed(false));
+        bus.listen(Addresses.FILE_DAMAGED, _ -> changed(true));
+        peers.onPeer(peer -> {
+            if (peer.id().equals(book.owner()) && peer.role() == Role.RENDEZVOUS) {
+                keeper.stir(false);
+            }
         });
-        bus.listen(Addresses.FILE_DAMAGED, _ -> {
-            gossip.spread();
-            keeper.doubt();
-            wake(gossip);
-        });
-        stopListening = book.models()
-                .onChange(() -> context.runOnContext(_ -> {
-                    gossip.spread();
-                    keeper.doubt();
-                    wake(gossip);
-                }));
+        stopListening = book.models().onChange(() -> changed(true));
         gossip.start();
-        wake(gossip);
+        keeper.stir(false);
+    }
+
+    private void changed(boolean doubts) {
+        gossip.spread();
+        keeper.stir(doubts);
     }
 
     /** The members are asked only to confirm it. A model of {@code up} is found by its name, whatever the list says of its files. */
-    private String whyLost(String file, ModelGossip gossip) throws Exception {
+    private String whyLost(String file) throws Exception {
         for (ModelEntry entry : host.list().listed()) {
             if (entry.file().equals(file)
                     && !book.roster().charter().models().contains(file)
@@ -144,33 +133,15 @@ public final class ModelsVerticle extends VerticleBase {
         return "";
     }
 
-    private void wake(ModelGossip gossip) {
-        attempts = 0;
-        tidyLater(gossip);
-    }
-
-    /** No timer runs once the disk is in order. */
-    private void tidyLater(ModelGossip gossip) {
-        vertx.cancelTimer(timer);
-        if (!stopped) {
-            timer = vertx.setTimer(
-                    TimeUnit.NANOSECONDS.toMillis(RETRIES.nanos(attempts++)),
-                    _ -> onThread(() -> listBrought(gossip) & keeper.tidy()).onComplete(done -> {
-                        if (done.failed()) {
-                            LOG.warn("the models' files are not in order yet: {}", Host.reason(done.cause()));
-                        }
-                        if (done.failed() || !done.result()) {
-                            tidyLater(gossip);
-                        }
-                    }));
-        }
+    private boolean addToList() throws IOException {
+        return listBrought() & new OlderOwner(host, peers).listModels();
     }
 
     /** Returns false while no other member has told which names are taken. */
-    private synchronized boolean listBrought(ModelGossip gossip) throws IOException {
+    private boolean listBrought() throws IOException {
         var change = new SwarmChange(book.store());
         if (book.isOwner()
-                || !book.right().includes(ModelBook.TO_CHANGE)
+                || !book.right().includes(ModelList.TO_CHANGE)
                 || change.brought().isEmpty()) {
             return true;
         }

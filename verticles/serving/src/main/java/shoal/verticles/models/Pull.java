@@ -1,102 +1,74 @@
 package shoal.verticles.models;
 
-import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.ModelName;
-import shoal.codec.models.DiskReport;
+import shoal.codec.models.Pulls;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.ResolveListener;
-import shoal.verticles.power.SleepLock;
 import shoal.verticles.web.Retries;
 
-/** One pull's life and progress. It runs on a thread of its own, and any other may look at it. */
+/** One run of {@link Pulls}, as its work sees it: it tells the steps, and notes the files. Any thread may call it. */
 final class Pull implements ResolveListener {
-    /** Ollama's word for the first step. */
-    static final String BEGINNING = "pulling manifest";
-
-    private static final Logger LOG = LoggerFactory.getLogger(Pull.class);
-
     private static final long BUSY_NANOS = 500_000_000;
 
+    private final long number;
     private final Host host;
     private final Notes<Note> notes;
-    private final CompletableFuture<Boolean> end = new CompletableFuture<>();
-
+    private final Consumer<Pulls.Input> pulls;
+    private final CompletableFuture<String> end = new CompletableFuture<>();
     private volatile Note note;
-    private volatile DiskReport.Pull report;
-    private volatile long promisedBytes;
+    private volatile long unfinishedBytes;
     private volatile long busyNanos = System.nanoTime();
-    private volatile boolean stopped;
-    private volatile boolean hasListed;
+    private volatile boolean cancelled;
+
     /** Whether its server is known to be the right one. Until then a failure is told at once, since the name may be wrong. */
     private volatile boolean isUnderWay;
 
     /** @param written the files to delete if it is abandoned */
-    record Note(PullName name, long stamp, List<String> written) {}
-
-    /** @param isLeftOver whether the last process has left it, so that no client waits for a refusal */
-    Pull(Host host, Notes<Note> notes, Note note, boolean isLeftOver) {
-        isUnderWay = isLeftOver && !note.written.isEmpty();
-        this.host = host;
-        this.notes = notes;
-        this.note = note;
-        report = new DiskReport.Pull(note.name.shown(), note.stamp, BEGINNING, 0, 0, false);
-    }
-
-    void run(ModelGossip gossip, Acquisition acquisition) {
-        boolean isResumed = ModelDisk.bytes(written()) > 0;
-        try (var _ = SleepLock.take()) {
-            save();
-            if (isFirst(gossip)) {
-                step("looking up " + report.name(), 0, 0);
-                host.book().models().put(acquisition.run());
-                hasListed = true;
-            } else {
-                host.disk().discard(written());
-                forget();
-            }
-        } catch (IOException | RuntimeException | Error failure) { // Its report must not stay at pulling.
-            if (!stopped && !report.isOver(host.list())) {
-                LOG.info("{} was not pulled: {}", report.name(), Host.reason(failure));
-                report = new DiskReport.Pull(
-                        report.name(), note.stamp, Host.reason(failure), report.completed(), report.total(), true);
-                // One that was refused has at most a checkpoint's small files, and is not tried again at the next
-                // start.
-                if (!isResumed && promisedBytes == 0 || ModelDisk.bytes(written()) == 0) {
-                    forget();
-                }
-            }
-        } finally {
-            promisedBytes = 0;
-            end.complete(true);
+    record Note(PullName name, long stamp, List<String> written) {
+        boolean isOf(PullName other) {
+            return ModelName.areSame(name.shown(), other.shown());
         }
     }
 
-    /** Two members may have begun at the same moment. One that has got further goes first, and else the older. */
-    private boolean isFirst(ModelGossip gossip) {
-        return gossip.survey().pullsOf(report.name()).stream()
-                .filter(each -> each.machine().isOn() && !each.pull().failed())
-                .min(Comparator.comparing(each -> each.pull().status().equals(BEGINNING)))
-                .filter(first ->
-                        first.machine().member().id().equals(host.book().machine()))
-                .isPresent();
+    /** @param isLeftOver whether the last process has left it, so that no client waits for a refusal */
+    Pull(long number, Host host, Notes<Note> notes, Note note, boolean isLeftOver, Consumer<Pulls.Input> pulls) {
+        this.number = number;
+        this.host = host;
+        this.notes = notes;
+        this.note = note;
+        this.pulls = pulls;
+        isUnderWay = isLeftOver && !note.written.isEmpty();
+    }
+
+    /** Does a part of the work on a thread of its own, and tells the outcome. Not even an {@link Error} leaves the pull running. */
+    void attempt(Callable<Pulls.Input> work) {
+        Host.startThread("pull", () -> {
+            Pulls.Input outcome;
+            try {
+                outcome = work.call();
+            } catch (Exception | Error failure) {
+                outcome = new Pulls.Input.Ended(number, Host.reason(failure), hasFiles());
+            }
+            pulls.accept(outcome);
+        });
     }
 
     /** @throws CancellationException if the machine stops, or the list has overtaken this pull */
     void step(String status, long completed, long total) {
-        if (stopped || report.isOver(host.list())) {
+        unfinishedBytes = completed == total ? 0 : completed;
+        pulls.accept(new Pulls.Input.Stepped(number, status, completed, total));
+        if (cancelled) {
             throw new CancellationException();
         }
-        report = new DiskReport.Pull(report.name(), note.stamp, status, completed, Math.max(0, total), false);
     }
 
     @Override
@@ -138,7 +110,7 @@ final class Pull implements ResolveListener {
     /** A step with completed bytes and no total is a pause in the step before it. */
     @Override
     public void waits(String line) {
-        step(line, report.completed() == report.total() ? 0 : report.completed(), 0);
+        step(line, unfinishedBytes, 0);
     }
 
     @Override
@@ -152,26 +124,22 @@ final class Pull implements ResolveListener {
         save();
     }
 
-    private void save() {
-        notes.replace(this::isOwn, note);
+    void save() {
+        notes.replace(other -> other.isOf(note.name), note);
     }
 
     void forget() {
-        notes.replace(this::isOwn, null);
-    }
-
-    private boolean isOwn(Note other) {
-        return ModelName.areSame(other.name.shown(), note.name.shown());
+        notes.replace(note::equals, null);
     }
 
     /** Keeps other pulls from counting on the same room. */
     void promise(long bytes) {
-        promisedBytes = bytes;
+        pulls.accept(new Pulls.Input.Promised(number, bytes));
         isUnderWay |= bytes > 0;
     }
 
-    long promisedBytes() {
-        return promisedBytes;
+    long number() {
+        return number;
     }
 
     Note note() {
@@ -182,23 +150,16 @@ final class Pull implements ResolveListener {
         return note.written.stream().map(Path::of).toList();
     }
 
-    DiskReport.Pull report() {
-        return report;
+    boolean hasFiles() {
+        return ModelDisk.bytes(written()) > 0;
     }
 
-    boolean hasListed() {
-        return hasListed;
+    /** Completes with why it has failed, or with an empty text. */
+    CompletableFuture<String> end() {
+        return end;
     }
 
-    boolean isRunning() {
-        return !end.isDone();
-    }
-
-    void awaitEnd() {
-        end.join();
-    }
-
-    void stop() {
-        stopped = true;
+    void cancel() {
+        cancelled = true;
     }
 }

@@ -17,6 +17,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.SharePlanner;
+import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.hub.DiskSpace;
 import shoal.verticles.hub.RemoteModel;

@@ -10,6 +10,7 @@ import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
+import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;

@@ -7,12 +7,12 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.List;
 import java.util.function.BiFunction;
+import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RequestSpans;
-import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OwnedAnswer;
 import shoal.verticles.bus.Local;
@@ -51,7 +51,9 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
     private Handler<RoutingContext> route(Need need, BiFunction<ObjectNode, String, EmbeddingCall> reader) {
         return models.owning((request, body, model) -> {
             if (!need.isMetBy(model)) {
-                return models.all().compose(served -> Future.failedFuture(unfit(model, need, served)));
+                return models.pictures()
+                        .whole(!models.demand().isOn())
+                        .compose(swarm -> Future.failedFuture(unfit(model, need, swarm.models())));
             }
             Future<ObjectNode> answer = bodies.checked(request, body)
                     .compose(warnings -> bodies.onWorker(() -> reader.apply(body, model.name()))

@@ -10,6 +10,9 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
@@ -18,9 +21,8 @@ import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.Warnings;
-import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.OwnCoordinator;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -50,7 +52,8 @@ public final class Generator {
         return (request, body, model) -> {
             boolean receipt = Fields.flag(body, "receipt");
             return bodies.checked(request, body)
-                    .compose(warnings -> bodies.onWorker(() -> translator.apply(model.withDefaults(body), warnings))
+                    .compose(warnings -> bodies.onWorker(
+                                    () -> translator.apply(ModelJson.withDefaults(model, body), warnings))
                             .compose(wanted -> generate(request, model, wanted, warnings, receipt)));
         };
     }
@@ -69,7 +72,7 @@ public final class Generator {
                 warnings,
                 request);
         request.response().closeHandler(_ -> run.leave());
-        return run.start(models.user(request), receipt, RequestSpans.context(request));
+        return run.start(models.pictures().user(request), receipt, RequestSpans.context(request));
     }
 
     /** As {@link JsonBodies#checked}. */
@@ -79,7 +82,8 @@ public final class Generator {
 
     /** @param reader runs on a worker */
     public Future<Local.Tokenized> tokenize(ModelCard model, Callable<Local.Tokenize> reader) {
-        return bodies.onWorker(reader).compose(wish -> models.coordinator(model).ask(Addresses.TOKENIZE, wish));
+        return bodies.onWorker(reader)
+                .compose(wish -> models.here().require(model).ask(Addresses.TOKENIZE, wish));
     }
 
     /**
@@ -95,43 +99,45 @@ public final class Generator {
             streams.resume(request);
             return;
         }
-        adoptOnce(request, id, forms)
-                .compose(here -> here ? Future.succeededFuture(false) : models.forwardToAny(request))
+        adoptOnce(id, forms)
+                .compose(here ->
+                        here ? Future.succeededFuture(false) : models.proxy().offerToAny(request))
                 .compose(forwarded -> forwarded
                         ? Future.succeededFuture()
-                        : models.swarm(request).map(OwnCoordinator.Own::state).compose(state -> {
-                            if (!state.ready() && !streams.has(id)) {
-                                throw ApiException.notReady(state.trouble());
-                            }
-                            // This machine may have taken over while the others were asked.
-                            return adoptOnce(request, id, forms).map(found -> {
-                                streams.resume(request);
-                                return found;
-                            });
-                        }))
+                        : models.pictures()
+                                .of(request, false)
+                                .map(SwarmPicture::alone)
+                                .map(swarm -> swarm.cards().isEmpty() ? swarm.health() : swarm.overview(""))
+                                .compose(state -> {
+                                    if (!state.ready() && !streams.has(id)) {
+                                        throw ApiException.notReady(state.trouble());
+                                    }
+                                    // This machine may have taken over while the others were asked.
+                                    return adoptOnce(id, forms).map(found -> {
+                                        streams.resume(request);
+                                        return found;
+                                    });
+                                }))
                 .onFailure(request::fail);
     }
 
-    private Future<Boolean> adoptOnce(RoutingContext request, String id, Function<JsonNode, AnswerForm> forms) {
+    private Future<Boolean> adoptOnce(String id, Function<JsonNode, AnswerForm> forms) {
         return shared.streams().has(id)
                 ? Future.succeededFuture(true)
-                : adoptions.computeIfAbsent(id, _ -> adopt(request, id, forms)).onComplete(_ -> adoptions.remove(id));
+                : adoptions.computeIfAbsent(id, _ -> adopt(id, forms)).onComplete(_ -> adoptions.remove(id));
     }
 
     /** Makes this machine the owner of an answer that one of its coordinators has in the journal, and completes with whether one has. */
-    private Future<Boolean> adopt(RoutingContext request, String id, Function<JsonNode, AnswerForm> forms) {
-        return models.coordinators().compose(all -> {
+    private Future<Boolean> adopt(String id, Function<JsonNode, AnswerForm> forms) {
+        return models.pictures().whole(false).compose(swarm -> {
             Future<Boolean> adopted = Future.succeededFuture(false);
-            for (OwnCoordinator.Own each : all) {
-                if (each.state().accepting()
-                        && each.state().model() instanceof String file
-                        && each.bus() instanceof CommandBus bus) {
+            for (CoordinatorCard own : swarm.alone().cards()) {
+                if (own.duty().takesRequests() && models.here().of(own.file()) instanceof CommandBus bus) {
                     adopted = adopted.compose(done -> done
                             ? Future.succeededFuture(true)
                             : bus.ask(Addresses.JOURNAL, new Local.AskJournal(id))
                                     .compose(found -> found.begun() instanceof Frame.JournalBegun begun
-                                            ? models.find(request, file)
-                                                    .compose(model -> goOn(model, id, begun, forms))
+                                            ? goOn(swarm.model(own.file()), id, begun, forms)
                                                     .map(true)
                                             : Future.succeededFuture(false)));
                 }

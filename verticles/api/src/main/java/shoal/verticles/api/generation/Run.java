@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.residency.ModelCard;
 import shoal.codec.serving.RequestFeature;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.TraceContext;
@@ -19,7 +20,6 @@ import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.Warnings;
-import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OwnedAnswer;
 import shoal.verticles.bus.Local;
@@ -191,9 +191,11 @@ final class Run {
                 switch (code) {
                     case BUSY -> ApiException.of(429, "rate_limit_exceeded", why);
                     case UNSUPPORTED -> ApiException.refused(why); // Clients would repeat a request after a 502.
-                    case NOT_READY -> ApiException.notReady(shared.models().spell(why));
+                    case NOT_READY ->
+                        ApiException.notReady(shared.models().pictures().spell(why));
                     default ->
-                        ApiException.of(502, "server_error", shared.models().spell(why));
+                        ApiException.of(
+                                502, "server_error", shared.models().pictures().spell(why));
                 };
             default -> ApiException.of(502, "server_error", "the coordinator has answered another question");
         };
@@ -204,7 +206,7 @@ final class Run {
             return;
         }
         if (news instanceof Local.Waiting waiting) {
-            waits(shared.models().spell(waiting.reason()));
+            waits(shared.models().pictures().spell(waiting.reason()));
         } else if (news instanceof Local.GenerationAccepted accepted) {
             accepted.warnings().forEach(warnings::add);
             choices.add(new Choice(index, generation(index), accepted));

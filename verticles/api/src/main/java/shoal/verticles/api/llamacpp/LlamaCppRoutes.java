@@ -9,10 +9,10 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ArrayNode;
@@ -25,7 +25,8 @@ public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots)
         router.post("/tokenize").handler(models.to(this::tokenize));
         router.post("/detokenize").handler(models.to(this::detokenize));
         router.get("/props")
-                .handler(request -> models.find(request, request.request().getParam("model", ""))
+                .handler(request -> models.pictures()
+                        .describe(request, request.request().getParam("model", ""))
                         .onFailure(request::fail)
                         .onSuccess(model -> Replies.write(request, 200, props(model))));
     }

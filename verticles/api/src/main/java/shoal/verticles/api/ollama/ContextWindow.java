@@ -1,9 +1,9 @@
 package shoal.verticles.api.ollama;
 
+import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Warnings;
-import shoal.verticles.api.routing.ModelCard;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 

@@ -4,34 +4,34 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.ModelState;
+import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.ModelCard;
-import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.bus.Local;
+import shoal.verticles.api.routing.Pictures;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.node.StringNode;
 
 /** Describes models as Ollama does. */
-record OllamaModels(ModelRouter models) {
+record OllamaModels(Pictures pictures) {
     /** A role knows no date of its file, and never unloads it. Clients need both fields to be dates. */
     private static final String MODIFIED =
             Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
 
     private static final String NEVER = "2200-01-01T00:00:00Z";
 
-    ObjectNode tags(List<ModelCard> cards) {
-        return listing(cards.stream().map(this::entry));
+    ObjectNode tags(SwarmPicture swarm) {
+        return listing(swarm.models().stream().map(this::entry));
     }
 
-    ObjectNode running(List<ModelCard> cards, Local.Loads loads) {
-        Map<String, String> expiries = loads.models().stream()
+    ObjectNode running(SwarmPicture swarm) {
+        Map<String, String> expiries = swarm.loads().stream()
                 .filter(state -> state.phase() != ModelState.Phase.WAITING && state.phase() != ModelState.Phase.LOADING)
                 .collect(Collectors.toMap(
                         ModelState::file,
@@ -41,10 +41,11 @@ record OllamaModels(ModelRouter models) {
                                         .truncatedTo(ChronoUnit.SECONDS)
                                         .toString()
                                 : NEVER));
-        return listing(cards.stream()
-                .filter(card -> loads.hasSteward() && models.stored(card.file()).isPresent()
-                        ? expiries.containsKey(card.file())
-                        : card.ready())
+        return listing(swarm.models().stream()
+                .filter(card ->
+                        swarm.hasSteward() && pictures.stored(card.file()).isPresent()
+                                ? expiries.containsKey(card.file())
+                                : card.ready())
                 .map(card -> entry(card)
                         .put("expires_at", expiries.getOrDefault(card.file(), NEVER))
                         .put("size_vram", 0)
@@ -52,7 +53,7 @@ record OllamaModels(ModelRouter models) {
     }
 
     ObjectNode show(ModelCard card) {
-        Local.ModelFacts facts = card.facts();
+        ModelFacts facts = card.facts();
         String family = facts.architecture();
         ObjectNode json = entry(card)
                 .put("modelfile", "")
@@ -97,13 +98,13 @@ record OllamaModels(ModelRouter models) {
     }
 
     private ObjectNode entry(ModelCard card) {
-        Local.ModelFacts facts = card.facts();
+        ModelFacts facts = card.facts();
         ObjectNode entry = Replies.object()
                 .put("name", ModelName.tagged(card.name()))
                 .put("model", ModelName.tagged(card.name()))
                 .put(
                         "modified_at",
-                        models.stored(card.file())
+                        pictures.stored(card.file())
                                 .map(model -> model.modified()
                                         .truncatedTo(ChronoUnit.SECONDS)
                                         .toString())

@@ -10,13 +10,13 @@ import io.vertx.core.Handler;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.List;
+import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.generation.GapFields;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.KeepAliveField;
-import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -29,20 +29,17 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
         router.get("/api/version")
                 .handler(request -> Replies.write(request, 200, Replies.object().put("version", VERSION)));
         router.get("/api/tags")
-                .handler(request -> send(request, models.all(request).map(new OllamaModels(models)::tags)));
+                .handler(request -> send(
+                        request, models.pictures().current(request).map(new OllamaModels(models.pictures())::tags)));
         router.get("/api/ps")
                 .handler(request -> send(
-                        request,
-                        models.all(request)
-                                .compose(cards -> models.demand()
-                                        .loads()
-                                        .map(loads -> new OllamaModels(models).running(cards, loads)))));
+                        request, models.pictures().current(request).map(new OllamaModels(models.pictures())::running)));
         router.post("/api/show")
                 .handler(request -> send(
                         request,
                         bodies.read(request)
-                                .compose(body -> models.find(request, shownName(body)))
-                                .map(new OllamaModels(models)::show)));
+                                .compose(body -> models.pictures().describe(request, shownName(body)))
+                                .map(new OllamaModels(models.pictures())::show)));
         router.post("/api/chat").handler(orUnloading(this::chat, true));
         router.post("/api/generate").handler(orUnloading(this::generate, false));
     }
@@ -69,7 +66,8 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
                                     && (!isGiven(body.path("prompt"))
                                             || text(body, "", "prompt").isEmpty());
                     return isEmpty && models.demand().isOn() && KeepAliveField.millis(body) == 0
-                            ? models.choose(request, body.path("model").asString(""), _ -> false)
+                            ? models.pictures()
+                                    .find(request, body.path("model").asString(""), _ -> false)
                                     .compose(model -> models.demand()
                                             .unload(request.vertx(), model)
                                             .compose(_ -> done(request, model, chat, "unload")))

@@ -4,9 +4,8 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
-import tools.jackson.databind.node.ObjectNode;
 
 /** The routes of OpenAI's API. */
 public record OpenAiRoutes(ModelRouter models, Generator generator) {
@@ -30,19 +29,18 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
     }
 
     private void showModel(RoutingContext request) {
-        models.find(request, request.pathParam("id"))
+        models.pictures()
+                .describe(request, request.pathParam("id"))
                 .onFailure(request::fail)
-                .onSuccess(model -> Replies.write(request, 200, model.toJson()));
+                .onSuccess(model -> Replies.write(request, 200, ModelJson.entry(model)));
     }
 
     private void listModels(RoutingContext request) {
-        models.all(request)
-                .compose(cards -> {
-                    ObjectNode list = Replies.object().put("object", "list");
-                    list.putArray("data")
-                            .addAll(cards.stream().map(ModelCard::toJson).toList());
-                    return models.introduce(request, list);
-                })
+        models.pictures()
+                .current(request)
+                .map(swarm -> models.pictures().isForwarded(request)
+                        ? ModelJson.listForPoll(swarm)
+                        : ModelJson.list(swarm.models()))
                 .onFailure(request::fail)
                 .onSuccess(list -> Replies.write(request, 200, list));
     }

@@ -53,7 +53,8 @@ record ResponseSharing(ResponseStore store, ModelRouter models) {
             return;
         }
         String id = missing.next();
-        models.askOthers(PATH + id, JsonBodies.MAX_WITH_IMAGES)
+        models.proxy()
+                .askOthers(PATH + id, JsonBodies.MAX_WITH_IMAGES)
                 .onFailure(done::fail)
                 .onSuccess(pages -> {
                     JsonNode page = pages.stream()

@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.routing.Pictures;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.IceServers;
@@ -76,28 +76,33 @@ public final class PeerRoute {
     }
 
     /** @param fileOf gives the file of a model that is listed under another name */
-    public void mount(Router router, UnaryOperator<String> fileOf) {
-        router.get("/v1/shoal/peer").handler(request -> answer(request, fileOf));
+    public void mount(Router router, Pictures pictures) {
+        router.get("/v1/shoal/peer")
+                .handler(request -> pictures.whole(false)
+                        .compose(swarm ->
+                                answer(request, swarm.fileOf(request.request().getParam("model", ""))))
+                        .onFailure(request::fail));
     }
 
-    private void answer(RoutingContext request, UnaryOperator<String> fileOf) {
-        String model = fileOf.apply(request.request().getParam("model", ""));
+    private Future<?> answer(RoutingContext request, String model) {
         if (model.isEmpty()) {
             throw ApiException.wrong("model", "name a model of /v1/models: /v1/shoal/peer?model=ID");
         }
         String host = Objects.requireNonNull(request.request().authority()).host();
-        linkOf(model).onComplete((link, failure) -> {
-            ObjectNode json = JsonMapper.shared().createObjectNode();
-            if (failure == null) {
-                describe(json.putNull("problem"), link, host);
-            } else {
-                json.put("problem", failure.getMessage());
-            }
-            request.response()
-                    .putHeader("Content-Type", "application/json")
-                    .putHeader("Cache-Control", "no-store")
-                    .end(json.toString());
-        });
+        return linkOf(model)
+                .onComplete((link, failure) -> {
+                    ObjectNode json = JsonMapper.shared().createObjectNode();
+                    if (failure == null) {
+                        describe(json.putNull("problem"), link, host);
+                    } else {
+                        json.put("problem", failure.getMessage());
+                    }
+                    request.response()
+                            .putHeader("Content-Type", "application/json")
+                            .putHeader("Cache-Control", "no-store")
+                            .end(json.toString());
+                })
+                .otherwiseEmpty();
     }
 
     private Future<TorrentLink> linkOf(String model) {

@@ -8,7 +8,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,9 +16,11 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OwnCoordinator;
 import shoal.verticles.bus.Addresses;
@@ -49,17 +50,11 @@ public final class SwarmFeed {
     private final Transfers transfers = new Transfers();
 
     public SwarmFeed(
-            Vertx vertx,
-            CommandBus bus,
-            ModelRouter models,
-            OwnCoordinator own,
-            ApiMetrics metrics,
-            NodeId self,
-            Profile profile) {
+            Vertx vertx, CommandBus bus, ModelRouter models, ApiMetrics metrics, NodeId self, Profile profile) {
         this.vertx = vertx;
         this.bus = bus;
         this.models = models;
-        this.own = own;
+        own = models.here();
         this.metrics = metrics;
         this.self = self;
         this.profile = profile;
@@ -68,18 +63,32 @@ public final class SwarmFeed {
     public void mount(Router router) {
 
         bus.onBroadcast(this::heard);
-        router.get("/v1/shoal/events")
-                .handler(request -> models.tryForward(request, request.request().getParam("model", ""))
-                        .onSuccess(forwarded -> {
-                            if (!forwarded) {
-                                models.swarm(request)
-                                        .onFailure(request::fail)
-                                        .onSuccess(here -> add(
-                                                request.response(),
-                                                Objects.requireNonNullElse(
-                                                        here.state().model(), "")));
-                            }
-                        }));
+        router.get("/v1/shoal/events").handler(request -> {
+            String name = request.request().getParam("model", "");
+            models.pictures()
+                    .about(request, name)
+                    .compose(swarm -> {
+                        String file = swarm.overview(name).file();
+                        return models.proxy()
+                                .offer(
+                                        request,
+                                        swarm,
+                                        card -> isServedElsewhere(swarm, file)
+                                                && card.file().equals(file)
+                                                && card.duty().takesRequests(),
+                                        status -> status == 200)
+                                .onSuccess(forwarded -> {
+                                    if (!forwarded) {
+                                        add(request.response(), file);
+                                    }
+                                });
+                    })
+                    .onFailure(request::fail);
+        });
+    }
+
+    private static boolean isServedElsewhere(SwarmPicture swarm, String file) {
+        return swarm.model(file).accepting() && !swarm.alone().model(file).accepting();
     }
 
     private void heard(String broadcast) {
@@ -112,15 +121,17 @@ public final class SwarmFeed {
             viewers.remove(model);
             return;
         }
-        models.swarm(model, false)
-                .compose(here -> models.overview(model, false).compose(swarm -> {
-                    if (swarm.ready() && !here.state().accepting()) {
-                        // Another machine leads. The viewers come again, and are forwarded.
+        models.pictures()
+                .whole(false)
+                .compose(swarm -> {
+                    SwarmPicture.Overview shown = swarm.overview(model);
+                    if (isServedElsewhere(swarm, shown.file())) {
+                        // The viewers come again, and are forwarded.
                         all.stream().filter(viewer -> !viewer.closed()).forEach(HttpServerResponse::end);
                         all.clear();
                     }
-                    return models.lastKnown().compose(cards -> event(image, here, cards));
-                }))
+                    return event(image, swarm, shown);
+                })
                 .onSuccess(event -> all.stream()
                         // Each event tells the whole state, so a slow viewer can skip some.
                         .filter(viewer -> !viewer.closed() && !viewer.writeQueueFull())
@@ -129,9 +140,23 @@ public final class SwarmFeed {
                 .onComplete(_ -> vertx.setTimer(INTERVAL_MILLIS, _ -> look(model, all, image)));
     }
 
-    private Future<String> event(SwarmEvents image, OwnCoordinator.Own here, List<ModelCard> cards) {
-        if (!(here.bus() instanceof CommandBus coordinator)) {
-            return Future.succeededFuture(event(image, here.state(), Local.Work.NONE, cards, ""));
+    private Future<String> event(SwarmEvents image, SwarmPicture swarm, SwarmPicture.Overview shown) {
+        List<ModelCard> cards = swarm.running();
+        if (swarm.alone().cardsOf(shown.file()).findAny().isEmpty()
+                || !(own.orSearching(shown.file()) instanceof CommandBus coordinator)) {
+            ModelCard model = cards.stream()
+                    .filter(card -> card.file().equals(shown.file()))
+                    .findFirst()
+                    .orElse(null);
+            var state = new Local.SwarmState(
+                    model == null ? null : model.file(),
+                    model == null ? null : model.facts(),
+                    shown.ready(),
+                    false,
+                    shown.trouble(),
+                    0,
+                    List.of());
+            return Future.succeededFuture(event(image, state, Local.Work.NONE, cards, ""));
         }
         return coordinator
                 .ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
@@ -145,13 +170,13 @@ public final class SwarmFeed {
         long now = System.nanoTime();
         ObjectNode json = image.next(new SwarmEvents.Look(
                 now, state, work.models().stream().findFirst().orElse(null), metrics.generatedTokens()));
-        json.putArray("models").addAll(cards.stream().map(ModelCard::toJson).toList());
+        json.putArray("models").addAll(cards.stream().map(ModelJson::entry).toList());
         transfers.write(json.putArray("transfers"), now);
         if (state.ready()) {
             json.putNull("problem");
         } else {
             json.putObject("problem")
-                    .put("message", models.spell(waitingReason.isEmpty() ? state.trouble() : waitingReason))
+                    .put("message", models.pictures().spell(waitingReason.isEmpty() ? state.trouble() : waitingReason))
                     .put("remedy", remedy(state, waitingReason));
         }
         return "data: " + json + "\n\n";
@@ -159,10 +184,12 @@ public final class SwarmFeed {
 
     private String remedy(Local.SwarmState state, String waitingReason) {
         if (state.model() == null) {
-            return "The rendezvous must have the model in its seed directory. It takes a while to hash a large one.";
+            return models.demand().isOn()
+                    ? ""
+                    : "The rendezvous must have the model in its seed directory. It takes a while to hash a large one.";
         }
-        if (!models.remedy(state).isEmpty()) {
-            return models.remedy(state);
+        if (!models.pictures().remedy(state).isEmpty()) {
+            return models.pictures().remedy(state);
         }
         long nodes = state.nodes().stream()
                 .filter(each -> each.role().equals(Role.NODE.text()))

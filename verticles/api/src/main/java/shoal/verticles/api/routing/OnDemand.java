@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 import shoal.codec.base.NodeId;
 import shoal.codec.residency.Affinity;
+import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.verticles.api.http.ApiException;
@@ -19,7 +20,6 @@ import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -56,17 +56,11 @@ public final class OnDemand {
         this.bus = bus;
         this.isOn = isOn;
         this.interval = interval;
-        bus.listen(Addresses.ADMISSION, this::heard);
+        bus.listen(Addresses.DECISIONS, this::heard);
     }
 
     public boolean isOn() {
         return isOn;
-    }
-
-    public Future<Local.Loads> loads() {
-        return isOn
-                ? bus.ask(Addresses.LOADS, new Local.AskLoaded())
-                : Future.succeededFuture(new Local.Loads(false, List.of()));
     }
 
     /** Completes with the replica to ask, if there is a choice; never, if the client leaves before. */
@@ -93,14 +87,18 @@ public final class OnDemand {
         });
         waiting.put(wish.request(), waiter);
         long looks = request.vertx()
-                .setPeriodic(LOOK_AT_FILES_MILLIS, _ -> requireFiles(model).onFailure(waiter.admitted::tryFail));
+                .setPeriodic(
+                        LOOK_AT_FILES_MILLIS,
+                        _ -> bus.picture(false)
+                                .compose(swarm -> requireFiles(swarm.model(model.file())))
+                                .onFailure(waiter.admitted::tryFail));
         request.addEndHandler(_ -> {
             request.vertx().cancelTimer(looks);
             silence.stop();
             waiting.remove(wish.request());
-            bus.tell(Addresses.DEMAND, new ResidencyInput.Release(wish.request()));
+            bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(wish.request()));
         });
-        bus.tell(Addresses.DEMAND, wish);
+        bus.tell(Addresses.PICTURE_NEWS, wish);
         return waiter.admitted.future().andThen(_ -> {
             request.vertx().cancelTimer(looks);
             silence.stop();
@@ -141,20 +139,21 @@ public final class OnDemand {
 
     /** Completes when the model has left, or is found to stay for its running answers or for an older machine. */
     public Future<?> unload(Vertx vertx, ModelCard model) {
-        bus.tell(Addresses.DEMAND, new ResidencyInput.Unload(model.file()));
+        bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Unload(model.file()));
         return awaitUnloaded(vertx, model.file(), MOST_POLLS);
     }
 
     private Future<?> awaitUnloaded(Vertx vertx, String file, int polls) {
-        return loads().compose(loads -> polls > 0
-                        && loads.models().stream()
-                                .anyMatch(state -> state.file().equals(file)
-                                        && state.running() == 0
-                                        && Duration.ZERO.equals(state.expiresIn()))
-                ? vertx.timer(POLL_MILLIS)
-                        .compose(_ -> awaitUnloaded(vertx, file, polls - 1))
-                        .mapEmpty()
-                : Future.succeededFuture());
+        return bus.picture(false)
+                .compose(swarm -> polls > 0
+                                && swarm.loads().stream()
+                                        .anyMatch(state -> state.file().equals(file)
+                                                && state.running() == 0
+                                                && Duration.ZERO.equals(state.expiresIn()))
+                        ? vertx.timer(POLL_MILLIS)
+                                .compose(_ -> awaitUnloaded(vertx, file, polls - 1))
+                                .mapEmpty()
+                        : Future.succeededFuture());
     }
 
     /** All turns of a conversation have the same first question. Texts to embed have no prefix that is kept. */

@@ -9,23 +9,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.residency.ModelCard;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
 /**
- * Asks this process's coordinators how they are, and gives them jobs, whichever machine their clients talk to, and counts their tokens.
+ * Gives this process's coordinators their jobs, whichever machine their clients talk to, and counts their tokens.
  * One event loop.
  */
 public final class OwnCoordinator {
-    /** A question is lost if its coordinator stops at that moment. */
-    private static final int STATE_SECONDS = 10;
-
     private final CommandBus bus;
     private final ApiMetrics metrics;
     private final Set<Job> jobs = new HashSet<>();
@@ -33,40 +32,42 @@ public final class OwnCoordinator {
     /** By their models' files, as they last said. */
     private final Map<String, CommandBus> known = new HashMap<>();
 
-    /**
-     * A coordinator of this process, and what it says now.
-     *
-     * @param bus null where the other machines' word stands in for it
-     */
-    public record Own(@Nullable CommandBus bus, Local.SwarmState state) {}
-
     public OwnCoordinator(CommandBus bus, ApiMetrics metrics) {
         this.bus = bus;
         this.metrics = metrics;
         bus.listenToAll(
                 Addresses.COORDINATES, (from, file) -> know(bus.ofCoordinator(from), file.isEmpty() ? null : file));
+        // The HTTP server starts last, so a coordinator may have found its model before.
+        bus.coordinators()
+                .forEach(each -> each.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false))
+                        .onSuccess(state -> {
+                            if (state.model() != null) {
+                                know(each, state.model());
+                            }
+                        }));
         bus.listenToAll(Addresses.WAITING, (from, news) -> {
             waiting.compute(from, (_, _) -> news.reason().isEmpty() ? null : news);
             List.copyOf(jobs).stream().filter(job -> job.coordinator == from).forEach(job -> job.heard.accept(news));
         });
     }
 
-    /** In the order of the swarm's models. One that is ending is left out. */
-    Future<List<Own>> all() {
-        List<Future<Own>> asked = bus.coordinators().stream()
-                .map(each -> each.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false))
-                        .map(state -> {
-                            know(each, state.model());
-                            return new Own(each, state);
-                        })
-                        .timeout(STATE_SECONDS, TimeUnit.SECONDS))
-                .toList();
-        return Future.join(asked).transform(_ -> {
-            List<Own> all =
-                    asked.stream().filter(Future::succeeded).map(Future::result).toList();
+    /** The files of the models that they have found. */
+    public List<String> models() {
+        return List.copyOf(known.keySet());
+    }
 
-            return Future.succeededFuture(all);
-        });
+    /** The coordinator of a model that a {@link ModelRouter.Route} was given. */
+    public CommandBus require(ModelCard model) {
+        if (of(model.file()) instanceof CommandBus coordinator) {
+            return coordinator;
+        }
+        throw ApiException.notReady("the model '" + model.name() + "' is not coordinated here any more; ask again");
+    }
+
+    Future<Frame.OnDuty> duty(String file) {
+        return of(file) instanceof CommandBus coordinator
+                ? coordinator.ask(Addresses.DUTY, new Frame.AskDuty())
+                : Future.failedFuture("it is not coordinated here");
     }
 
     private void know(CommandBus coordinator, @Nullable String file) {
@@ -77,8 +78,19 @@ public final class OwnCoordinator {
     }
 
     /** The coordinator of this model, or null. */
-    @Nullable CommandBus of(String file) {
+    public @Nullable CommandBus of(String file) {
         return known.get(file);
+    }
+
+    /** The same, or else one that has not found its model yet. */
+    public @Nullable CommandBus orSearching(String file) {
+        return of(file) instanceof CommandBus found
+                ? found
+                : bus.coordinators().stream()
+                        .filter(each ->
+                                known.values().stream().noneMatch(other -> other.coordinator() == each.coordinator()))
+                        .findFirst()
+                        .orElse(null);
     }
 
     /** The reason for which a coordinator's requests wait; empty if they do not. */

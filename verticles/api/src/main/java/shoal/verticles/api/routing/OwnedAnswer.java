@@ -5,6 +5,7 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.residency.ModelCard;
 import shoal.codec.serving.AnswerOwner;
 import shoal.codec.serving.AnswerOwner.Effect;
 import shoal.codec.serving.AnswerOwner.Input;
@@ -58,10 +59,8 @@ public final class OwnedAnswer {
 
     void begin(NodeId coordinator) {
         // The client hears nothing before it has this object.
-        proxy.vertx().runOnContext(_ -> {
-            driver.feed(new Input.Known<>(proxy.coordinators()));
-            driver.feed(new Input.Begin<>(coordinator));
-        });
+        proxy.vertx().runOnContext(_ -> driver.feed(new Input.Begin<>(coordinator)));
+        carryOut(new Effect.Discover<>());
     }
 
     /** As {@link Local.FinishGeneration}. */
@@ -92,7 +91,8 @@ public final class OwnedAnswer {
                                                         .equals(model.facts().digest())
                                         ? replied(coordinator, reply)
                                         : new Input.Replied<>(coordinator, null, "")));
-            case Effect.Discover<Local>() -> proxy.discover().onSuccess(known -> driver.feed(new Input.Known<>(known)));
+            case Effect.Discover<Local>() ->
+                proxy.coordinators(model).onSuccess(known -> driver.feed(new Input.Known<>(known)));
             case Effect.Deliver<Local>(Local piece) -> {
                 clock.token();
                 spokeNanos = System.nanoTime();
@@ -129,7 +129,7 @@ public final class OwnedAnswer {
         Local.Job next = job.as(
                 hasMoved ? job.id() + "#" + number : job.id(),
                 accepted == null ? null : new Local.Resumed(accepted.prompt().ids(), wish.progress()));
-        attempt = proxy.isOwn(wish.coordinator())
+        attempt = proxy.own().equals(wish.coordinator())
                 ? own.start(own.of(model.file()), next, news -> hear(number, news))
                 : proxy.start(wish.coordinator(), model.file(), next, news -> hear(number, news));
         if (cancelled) {

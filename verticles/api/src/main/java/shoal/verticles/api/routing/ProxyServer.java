@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.UUID;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
@@ -85,7 +86,8 @@ public final class ProxyServer {
     }
 
     /** Returns the client of a forwarded request, or null for a request that came here directly. */
-    @Nullable String user(HttpServerRequest request) {
+    @Nullable
+    String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;
@@ -181,17 +183,16 @@ public final class ProxyServer {
                                 false)
                         .onFailure(malformed ->
                                 stream.refuse(ErrorCode.MALFORMED, "that is no job: " + malformed.getMessage()))
-                        .onSuccess(wish -> own.all().onSuccess(all -> {
-                            if (!wish.model().isEmpty()) {
-                                start(own.of(wish.model()), wish.job());
-                            } else if (all.size() > 1) {
+                        .onSuccess(wish -> {
+                            List<String> meant = wish.model().isEmpty() ? own.models() : List.of(wish.model());
+                            if (meant.size() > 1) {
                                 stream.refuse(
                                         ErrorCode.UNSUPPORTED,
                                         "this machine has several models, and the job names none. Update Shoal on yours.");
                             } else {
-                                start(all.isEmpty() ? null : all.getFirst().bus(), wish.job());
+                                start(meant.isEmpty() ? null : own.of(meant.getFirst()), wish.job());
                             }
-                        }));
+                        });
             }
         }
 

@@ -15,13 +15,13 @@ import java.util.stream.Collectors;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
+import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ModelState;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmModel;
 import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.peer.Reach;
 import shoal.verticles.swarm.ArrivingFile;
@@ -157,7 +157,7 @@ final class OwnerConsole {
         int ready = 0;
         boolean waitsForNodes = false;
         Set<String> kept = kept();
-        for (JsonNode model : Blocking.await(view.models())) {
+        for (JsonNode model : Blocking.await(view.picture(false).compose(view::models))) {
             String name = model.path("model").asString("");
             if (!name.isEmpty() && !kept.contains(name)) {
                 continue;
@@ -186,7 +186,7 @@ final class OwnerConsole {
 
     /** The models that {@code up} has named, as far as they are meant to be in memory now. The others come and go in silence. */
     private Set<String> kept() {
-        Set<String> loaded = Blocking.await(view.loads()).models().stream()
+        Set<String> loaded = Blocking.await(view.picture(false)).loads().stream()
                 .map(ModelState::file)
                 .collect(Collectors.toSet());
         return book.models().all().stream()

@@ -103,7 +103,7 @@ record SeedLinks(
     }
 
     /** Whether an earlier start has linked this very file, which has not changed since. */
-    private static boolean wasChecked(Path link, Path model) throws IOException {
+    static boolean wasChecked(Path link, Path model) throws IOException {
         return Files.isSymbolicLink(link)
                 && Files.exists(link)
                 && Files.exists(model)

@@ -128,12 +128,10 @@ public final class UpCommand implements Callable<Integer> {
                 chosen, access, projectorOptions, chatTemplate == null ? null : TemplateFile.read(chatTemplate));
         MachineSettings settings;
         SwarmBook book;
-        try (SeedLinks seeds =
-                names.isEmpty() ? models.again(earlier == null ? List.of() : earlier.models()) : models.named(names)) {
+        try (SeedLinks seeds = names.isEmpty() ? models.again(earlier) : models.named(names)) {
             settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet();
 
-            models.presets().keep();
             RoleStores.migrate(settings.store());
             Charter charter = charter(settings, seeds, models.presets(), named, earlier);
             book = before.isPresent()

@@ -6,12 +6,16 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.member.Charter;
+import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelList;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.files.FoundModel;
@@ -33,7 +37,7 @@ final class UpModels {
     private final Map<Path, Path> projectors = new HashMap<>();
     private final Map<Path, ArrivingFile> arriving = new LinkedHashMap<>();
 
-    private final UpPresets presets;
+    private final UpPresets presets = new UpPresets();
     private final @Nullable String chatTemplate;
 
     /** @param chatTemplate the Jinja text for the one model; null for none */
@@ -43,7 +47,6 @@ final class UpModels {
             ProjectorOptions projectorOptions,
             @Nullable String chatTemplate) {
         this.chatTemplate = chatTemplate;
-        presets = new UpPresets(settings.store());
         this.settings = settings;
         this.access = access;
         this.projectorOptions = projectorOptions;
@@ -69,13 +72,18 @@ final class UpModels {
         return seeds(given, (list, all) -> list.naming(all, System.currentTimeMillis()));
     }
 
-    /** Takes the models of the last start that were not removed since. @param names as in its charter */
-    SeedLinks again(List<String> names) throws IOException {
+    /** Takes the models of the last start that were not removed since. @param earlier null at the first start */
+    SeedLinks again(@Nullable Charter earlier) throws IOException {
+        List<String> names = earlier == null ? List.of() : earlier.models();
         ModelList list = ModelBook.read(settings.store());
         requireOneForTemplate(names);
         var given = new HashMap<String, ModelPreset>();
         for (String name : names) {
-            ModelPreset preset = presets.earlier(name);
+            ModelPreset preset = list.listed().stream()
+                    .filter(entry -> entry.file().equals(name))
+                    .map(ModelEntry::preset)
+                    .findFirst()
+                    .orElse(Objects.requireNonNull(earlier).presetOf(name));
             if (!list.stillHas(name, preset)) {
                 continue;
             }
@@ -120,9 +128,17 @@ final class UpModels {
         }
         presets.put(given);
         given.replaceAll((file, _) -> presets.all().getOrDefault(file, ModelPreset.NONE));
+        var changed = new HashSet<String>();
+        for (Path file : files) {
+            if (!SeedLinks.wasChecked(SeedLinks.place(settings.store(), seededName(file)), file)) {
+                changed.add(seededName(file));
+            }
+        }
         SeedLinks seeds = SeedLinks.create(settings.store(), files, projectors, arriving);
         try {
-            ModelBook.write(settings.store(), change.apply(ModelBook.read(settings.store()), given));
+            ModelBook.write(
+                    settings.store(),
+                    change.apply(ModelBook.read(settings.store()), given).withoutFilesOf(changed));
             return seeds;
         } catch (IOException | RuntimeException failure) {
             seeds.close();

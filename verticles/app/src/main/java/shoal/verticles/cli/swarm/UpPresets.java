@@ -1,30 +1,19 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.hub.ModelResolver;
 
-/** The presets of one {@code shoal up}, by the names of the models' files. The store keeps them for the next start. */
+/** The presets of one {@code shoal up}, by the names of the models' files. */
 final class UpPresets {
-    private final Path folder;
     private final Map<String, ModelPreset> presets = new HashMap<>();
-
-    UpPresets(Path store) {
-        folder = store.resolve("presets");
-    }
 
     /** What others may know of the name that a model was given as. A link says nothing to people, so its file's name comes first. */
     static List<String> names(String typed, String file) throws IOException {
@@ -53,33 +42,6 @@ final class UpPresets {
                 > ModelPreset.MAX_BYTES) {
             throw new ProfileException("the models' system prompts, messages and chat templates have more than "
                     + (ModelPreset.MAX_BYTES >> 10) + " KiB together. Shorten them, or name fewer models.");
-        }
-    }
-
-    /** That of the last start. */
-    ModelPreset earlier(String file) throws IOException {
-        Path note = folder.resolve(file);
-        try {
-            return Files.exists(note) ? ModelPreset.parse(Files.readAllBytes(note)) : ModelPreset.NONE;
-        } catch (MalformedException damaged) {
-            throw new ProfileException(note + " is damaged. Name the models again: shoal up MODEL");
-        }
-    }
-
-    /** Call it with the store's lock. */
-    void keep() throws IOException {
-        Files.createDirectories(folder);
-        for (Map.Entry<String, ModelPreset> each : presets.entrySet()) {
-            AtomicFile.write(
-                    folder.resolve(each.getKey()),
-                    ByteBuffer.wrap(each.getValue().toBytes()),
-                    AtomicFile.Option.DURABLE);
-        }
-        try (DirectoryStream<Path> stale =
-                Files.newDirectoryStream(folder, note -> !presets.containsKey(String.valueOf(note.getFileName())))) {
-            for (Path note : stale) {
-                Files.delete(note);
-            }
         }
     }
 

@@ -43,21 +43,15 @@ final class UpPresetsTest {
     @Test
     void textsOfAPrivateSwarmStayInTheOwnersStore() throws IOException {
         ModelPreset preset = new ModelPreset(List.of("a"), "A secret.", List.of(), Map.of(), List.of(), "");
-        var presets = new UpPresets(directory);
+        var presets = new UpPresets();
         presets.put(Map.of("a.gguf", preset));
-        presets.keep();
         assertEquals(Map.of("a.gguf", ModelPreset.named(List.of("a"))), presets.forMembers(true));
         assertEquals(Map.of("a.gguf", preset), presets.forMembers(false));
-        var next = new UpPresets(directory);
-        assertEquals(preset, next.earlier("a.gguf"));
-        next.put(Map.of("a.gguf", ModelPreset.NONE));
-        next.keep();
-        assertEquals(ModelPreset.NONE, next.earlier("a.gguf"));
     }
 
     @Test
     void noTwoModelsShareAName() {
-        var presets = new UpPresets(directory);
+        var presets = new UpPresets();
         presets.put(Map.of("a.gguf", ModelPreset.named(List.of("x")), "b.gguf", ModelPreset.named(List.of("x"))));
         assertEquals(Map.of(), presets.all());
     }

@@ -37,6 +37,7 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.VocabularyFile;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
@@ -255,8 +256,8 @@ public record Model(
     }
 
     /** @param ownContext as for {@link #contextLength} */
-    public Local.ModelFacts facts(int ownContext, boolean sees) {
-        return new Local.ModelFacts(
+    public ModelFacts facts(int ownContext, boolean sees) {
+        return new ModelFacts(
                 manifest.modelRoot().toHex(),
                 manifest.modelSize(),
                 config.architecture(),

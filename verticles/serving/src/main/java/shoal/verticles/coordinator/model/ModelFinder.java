@@ -37,7 +37,6 @@ public final class ModelFinder {
     private final CommandBus bus;
     private final Profile profile;
     private final ModelPreset preset;
-    private final @Nullable ModelNote note;
     private final Frame.@Nullable FileEntry given;
 
     /** The name or hash of the model at a bootstrap; null for the only one there. */
@@ -49,11 +48,6 @@ public final class ModelFinder {
             Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, ModelOrigin origin) {
         given = origin.weights();
 
-        long rosterBytes = origin.rosterBytes();
-        note = rosterBytes == 0
-                ? null
-                : new ModelNote(
-                        profile.store().directoryPath(), profile.coordinator().model() + " " + rosterBytes);
         this.preset = preset;
         this.vertx = vertx;
         this.endpoint = endpoint;
@@ -67,28 +61,12 @@ public final class ModelFinder {
         }
         return vertx.executeBlocking(profile::links, false)
                 .compose(this::locate)
-                .recover(this::remembered)
-                .compose(file -> fetch(file).compose(model -> remember(file).map(model)))
+                .compose(this::fetch)
                 .onSuccess(found -> LOG.info(
                         "model {}: {} layers in {} shards",
                         found.manifest().modelName(),
                         found.manifest().layerCount(),
                         found.manifest().shards().size()));
-    }
-
-    private Future<Frame.FileEntry> remembered(Throwable notFound) {
-        return note == null
-                ? Future.failedFuture(notFound)
-                : vertx.executeBlocking(note::read, false)
-                        .compose(known ->
-                                known.map(Future::succeededFuture).orElseGet(() -> Future.failedFuture(notFound)));
-    }
-
-    private Future<?> remember(Frame.FileEntry file) {
-        ModelNote kept = note;
-        return kept == null
-                ? Future.succeededFuture()
-                : vertx.executeBlocking(() -> kept.write(file), false).otherwiseEmpty();
     }
 
     /** What LOAD_SHARD tells of the model's sources outside the cluster; null if it has none. */

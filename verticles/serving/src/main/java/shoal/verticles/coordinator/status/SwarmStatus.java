@@ -18,6 +18,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
@@ -71,22 +73,13 @@ public final class SwarmStatus {
         this.groups = groups;
     }
 
-    /** Asks every machine that is known or listed in the DHT; takes two seconds at most. */
+    /** Asks every machine that is known to be on; takes two seconds at most. */
     Future<List<Local.NodeState>> machines() {
-        return bus.ask(
-                        Addresses.FIND_PROVIDERS,
-                        new Local.FindProviders(
-                                DhtKeys.cluster(profile.cluster().name())))
-                // A lookup waits long for a machine that has just died, which is when people look here.
-                .onSuccess(found -> listed = found)
-                .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                .otherwise(_ -> listed)
-                .compose(providers -> {
+        return bus.picture(false)
+                .compose(swarm -> swarm.hasSteward() ? Future.succeededFuture(present(swarm)) : lookUp())
+                .compose(others -> {
                     var ids = new TreeSet<>(members.ids());
-                    providers
-                            .records()
-                            .forEach(
-                                    signed -> ids.add(signed.record().provider().id()));
+                    ids.addAll(others);
                     ids.add(self);
                     ids.removeIf(watch::isLost);
                     lastHeard.keySet().retainAll(ids);
@@ -108,6 +101,27 @@ public final class SwarmStatus {
                         return Future.succeededFuture(states);
                     });
                 });
+    }
+
+    private static List<NodeId> present(SwarmPicture swarm) {
+        Stream<NodeId> on =
+                swarm.machines().keySet().stream().filter(id -> swarm.presence(id) == SwarmPicture.Presence.ON);
+        return Stream.concat(on, swarm.cards().stream().map(CoordinatorCard::coordinator))
+                .toList();
+    }
+
+    /** Roles are listed in the DHT. A lookup waits long for one that has just died, which is when people look here. */
+    private Future<List<NodeId>> lookUp() {
+        return bus.ask(
+                        Addresses.FIND_PROVIDERS,
+                        new Local.FindProviders(
+                                DhtKeys.cluster(profile.cluster().name())))
+                .onSuccess(found -> listed = found)
+                .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .otherwise(_ -> listed)
+                .map(found -> found.records().stream()
+                        .map(signed -> signed.record().provider().id())
+                        .toList());
     }
 
     /** Counts the known nodes by state. It asks no machine, so a spare and an idle node both count as available. */

@@ -1,4 +1,4 @@
-package shoal.verticles.membership;
+package shoal.codec.models;
 
 import java.time.Instant;
 import java.util.List;
@@ -7,10 +7,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
-import shoal.codec.models.ModelList;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.bus.Local;
 
 /**
  * A model that the swarm has, loaded or not.
@@ -27,7 +25,7 @@ public record SwarmModel(
         Frame.@Nullable FileEntry weights,
         Frame.@Nullable FileEntry projector,
 
-        Local.@Nullable ModelFacts facts,
+        @Nullable ModelFacts facts,
         Instant modified,
         boolean kept)
         implements ModelName.Named {

@@ -1,4 +1,4 @@
-package shoal.verticles.models;
+package shoal.codec.models;
 
 import java.util.Comparator;
 import java.util.List;
@@ -8,23 +8,18 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
-import shoal.codec.models.DiskReport;
-import shoal.codec.models.ModelFiles;
-import shoal.codec.models.ModelList;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
-import shoal.verticles.membership.ModelBook;
 
 /** What the members have said of their disks, in the roster's order, and what follows from it. */
-record Survey(ModelList list, List<Seen> machines) {
-    static final String LOST =
+public record Survey(ModelList list, List<Seen> machines) {
+    public static final String LOST =
             "its files were changed, moved or deleted, or their machine has left the swarm. Pull it again.";
 
-    record Seen(Member member, boolean isOn, DiskReport report) {}
+    public record Seen(Member member, boolean isOn, DiskReport report) {}
 
-    record Running(Seen machine, DiskReport.Pull pull) {}
+    public record Running(Seen machine, DiskReport.Pull pull) {}
 
-    enum State {
+    public enum State {
         READY,
         PULLING,
         INCOMPLETE,
@@ -32,12 +27,12 @@ record Survey(ModelList list, List<Seen> machines) {
     }
 
     /** @param missing the names of machines that are off */
-    record Standing(State state, String reason, long completed, long total, List<String> missing) {}
+    public record Standing(State state, String reason, long completed, long total, List<String> missing) {}
 
     /** The pulls that the list has not overtaken. Of several with one name, the first is the one to follow. */
-    List<Running> pulls() {
+    public List<Running> pulls() {
         return machines.stream()
-                .filter(seen -> seen.member.right().includes(ModelBook.TO_CHANGE))
+                .filter(seen -> seen.member.right().includes(ModelList.TO_CHANGE))
                 .flatMap(seen -> seen.report.pulls().stream()
                         .filter(pull -> !pull.isOver(list))
                         .map(pull -> new Running(seen, pull)))
@@ -47,13 +42,13 @@ record Survey(ModelList list, List<Seen> machines) {
                 .toList();
     }
 
-    List<Running> pullsOf(String name) {
+    public List<Running> pullsOf(String name) {
         return pulls().stream()
                 .filter(each -> ModelName.areSame(each.pull.name(), name))
                 .toList();
     }
 
-    static Standing standing(Running running) {
+    public static Standing standing(Running running) {
         DiskReport.Pull pull = running.pull;
         String machine = running.machine.member.name();
         return pull.failed() || running.machine.isOn
@@ -71,7 +66,7 @@ record Survey(ModelList list, List<Seen> machines) {
                         List.of(machine));
     }
 
-    Standing standing(ModelFiles files) {
+    public Standing standing(ModelFiles files) {
         long size = files.size();
         List<DiskReport> on =
                 machines.stream().filter(Seen::isOn).map(Seen::report).toList();
@@ -113,7 +108,7 @@ record Survey(ModelList list, List<Seen> machines) {
     }
 
     /** Whether no machine can get these files, whichever are started. */
-    boolean isLost(ModelFiles files) {
+    public boolean isLost(ModelFiles files) {
         Standing now = standing(files);
         return files.origins().isEmpty()
                 && now.state() == State.INCOMPLETE
@@ -131,15 +126,15 @@ record Survey(ModelList list, List<Seen> machines) {
     }
 
     /** The machines that can be given a share. */
-    List<Seen> computing() {
+    public List<Seen> computing() {
         return machines.stream()
                 .filter(seen ->
                         seen.isOn && seen.member.right().includes(Right.COMPUTE) && seen.report.memoryBytes() > 0)
                 .toList();
     }
 
-    /** As {@link Addresses#DISK_LIMITS}. */
-    Map<NodeId, List<LayerRange>> limits(ModelFiles files) {
+    /** The layers that each machine is limited to whose disk cannot hold the whole model. */
+    public Map<NodeId, List<LayerRange>> limits(ModelFiles files) {
         return machines.stream()
                 .filter(seen -> seen.report.roomBytes()
                                 + seen.report

@@ -1,0 +1,126 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Future;
+import io.vertx.ext.web.RoutingContext;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.CommandException;
+import shoal.codec.member.MachineNames;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.residency.Inventory;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.residency.Routing;
+import shoal.codec.residency.SwarmPicture;
+import shoal.codec.wire.Availability;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+
+/** The picture of the swarm, as the HTTP routes read it. One event loop. */
+public final class Pictures {
+    private final CommandBus bus;
+    private final ProxyServer door;
+    private final boolean isMachine;
+    private Inventory inventory = Inventory.NONE;
+
+    /** @param isMachine false for a role, which knows other coordinators only by polling them */
+    public Pictures(CommandBus bus, ProxyServer door, boolean isMachine) {
+        this.bus = bus;
+        this.door = door;
+        this.isMachine = isMachine;
+    }
+
+    public Future<SwarmPicture> whole(boolean confirmed) {
+        return bus.picture(confirmed).onSuccess(swarm -> inventory = swarm.inventory());
+    }
+
+    /** A request that another machine has handed on sees this machine's coordinators alone. */
+    public Future<SwarmPicture> of(RoutingContext request, boolean confirmed) {
+        return isForwarded(request) ? whole(false).map(SwarmPicture::alone) : whole(confirmed);
+    }
+
+    /** For lists: a machine answers at once, and a role polls first. */
+    public Future<SwarmPicture> current(RoutingContext request) {
+        return of(request, !isMachine);
+    }
+
+    /** As {@link #current}, but a role whose own coordinator leads the model polls nobody. */
+    public Future<SwarmPicture> about(RoutingContext request, String model) {
+        return of(request, false)
+                .compose(swarm -> isMachine
+                                || swarm.alone().cards().stream()
+                                        .anyMatch(own -> own.leads() && (model.isEmpty() || model.equals(own.file())))
+                        ? Future.succeededFuture(swarm)
+                        : of(request, true));
+    }
+
+    /** As {@link Routing#find}. Only a confirmed picture says that there is no such model. */
+    public Future<ModelCard> find(RoutingContext request, String name, Predicate<String> meansDefault) {
+        return of(request, false)
+                .map(swarm -> Routing.find(swarm, name, isMachine ? meansDefault : _ -> false))
+                .recover(_ -> of(request, true).map(swarm -> Routing.find(swarm, name, meansDefault)))
+                .recover(failure -> Future.failedFuture(
+                        switch (CommandException.codeOf(failure)) {
+                            case NOT_FOUND ->
+                                ApiException.of(404, "model_not_found", String.valueOf(failure.getMessage()));
+                            case NOT_READY -> ApiException.notReady(spell(String.valueOf(failure.getMessage())));
+                            default -> failure;
+                        }));
+    }
+
+    /** Finds a model whose header is known, ready or not. */
+    public Future<ModelCard> describe(RoutingContext request, String name) {
+        return find(request, name, _ -> false)
+                .compose(found -> about(request, found.file()).map(swarm -> {
+                    ModelCard model = swarm.model(found.file());
+                    if (model.isStarting()) {
+                        throw ApiException.notReady("the model '" + model.name()
+                                + "' is still starting, or its coordinator does not answer; ask again");
+                    }
+                    return model;
+                }));
+    }
+
+    /** By the picture that was read last. */
+    public Optional<SwarmModel> stored(String file) {
+        return inventory.model(file);
+    }
+
+    public MachineNames names() {
+        return MachineNames.of(inventory.members());
+    }
+
+    /** A message with the names of the machines that it mentions. */
+    public String spell(String message) {
+        return names().spell(message);
+    }
+
+    /** As {@link MachineNames#remedy}, for a state that lists its machines; empty unless it waits for more. */
+    public String remedy(Local.SwarmState state) {
+        Function<Predicate<Local.NodeState>, Set<NodeId>> ids = which ->
+                state.nodes().stream().filter(which).map(Local.NodeState::node).collect(Collectors.toSet());
+        return state.waitsForNodes()
+                ? names().remedy(
+                                ids.apply(_ -> true),
+                                ids.apply(node -> node.state().equals(Availability.RESTING.text())))
+                : "";
+    }
+
+    public boolean isForwarded(RoutingContext request) {
+        return door.user(request.request()) != null;
+    }
+
+    /** Names the client for the fair queue, by the address that its request comes from. */
+    public String user(RoutingContext request) {
+        if (door.user(request.request()) instanceof String elsewhere) {
+            return elsewhere;
+        }
+        return request.request().remoteAddress() == null
+                ? ""
+                : String.valueOf(request.request().remoteAddress().hostAddress());
+    }
+}

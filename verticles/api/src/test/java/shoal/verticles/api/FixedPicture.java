@@ -1,0 +1,48 @@
+package shoal.verticles.api;
+
+import io.vertx.core.Future;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import shoal.codec.base.NodeId;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.residency.Inventory;
+import shoal.codec.residency.SwarmPicture;
+import shoal.codec.wire.Duty;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+
+/** The picture of a role whose coordinator is as a test says. */
+final class FixedPicture {
+    private FixedPicture() {}
+
+    static void answer(CommandBus bus, NodeId self, Local.SwarmState state) {
+        answer(bus, self, () -> state, List::of);
+    }
+
+    static void answer(
+            CommandBus bus, NodeId self, Supplier<Local.SwarmState> states, Supplier<List<SwarmModel>> models) {
+        bus.answerLocally(Addresses.SWARM_STATE, _ -> Future.succeededFuture(states.get()));
+        bus.answerLocally(Addresses.PICTURE, _ -> {
+            Local.SwarmState state = states.get();
+            var card = new CoordinatorCard(
+                    self,
+                    Objects.requireNonNullElse(state.model(), ""),
+                    state.facts(),
+                    state.ready() ? Duty.SERVING : Duty.NOT_READY,
+                    state.ready(),
+                    state.trouble(),
+                    true);
+            return Future.succeededFuture(new SwarmPicture(
+                    self,
+                    new Inventory(List.of(), true, false, models.get()),
+                    Map.of(),
+                    List.of(card),
+                    false,
+                    List.of()));
+        });
+    }
+}

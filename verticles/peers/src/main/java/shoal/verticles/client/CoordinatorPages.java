@@ -1,0 +1,70 @@
+package shoal.verticles.client;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import java.net.URLEncoder;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import shoal.codec.base.NodeId;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.Peers;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Fetches JSON pages from a coordinator's HTTP server, through its door. */
+public final class CoordinatorPages {
+    public static final int USUAL_BYTES = 512 * 1024;
+
+    private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(5);
+
+    private CoordinatorPages() {}
+
+    /** Asks each about its model. An error is a page too, and those that do not answer are left out. */
+    public static Future<List<JsonNode>> ofEach(Peers peers, List<CoordinatorCard> cards, String path, int maxBytes) {
+        List<Future<JsonNode>> asked = cards.stream()
+                .map(card -> get(
+                        peers,
+                        card.coordinator(),
+                        path + "?model=" + URLEncoder.encode(card.file(), StandardCharsets.UTF_8),
+                        PAGE_TIMEOUT,
+                        maxBytes))
+                .toList();
+        return Future.join(asked)
+                .transform(_ -> Future.succeededFuture(asked.stream()
+                        .filter(Future::succeeded)
+                        .map(Future::result)
+                        .toList()));
+    }
+
+    public static Future<JsonNode> get(Peers peers, NodeId coordinator, String path, Duration timeout, int maxBytes) {
+        Promise<Buffer> told = Promise.promise();
+        var body = Buffer.buffer();
+        peers.connect(coordinator)
+                .compose(peer -> peer.open(StreamKind.DOOR))
+                .onFailure(told::tryFail)
+                .onSuccess(stream -> {
+                    stream.onClose(() -> told.tryFail("it closed the stream"));
+                    stream.onEnd(() -> {
+                        stream.end();
+                        told.tryComplete(body);
+                    });
+                    stream.onFrame(frame -> {
+                        if (frame instanceof Frame.DoorBytes(ByteBuffer bytes)
+                                && body.length() + bytes.remaining() <= maxBytes) {
+                            body.appendBytes(Frame.copy(bytes));
+                        } else if (!(frame instanceof Frame.DoorHead)) {
+                            told.tryFail("it answered " + frame.type());
+                        }
+                    });
+                    stream.send(new Frame.DoorAsk("GET", path, "", "", ByteBuffer.allocate(0)));
+                    told.future().onFailure(_ -> stream.reset());
+                });
+        peers.vertx().setTimer(timeout.toMillis(), _ -> told.tryFail("it takes too long"));
+        return told.future().map(bytes -> JsonMapper.shared().readTree(bytes.getBytes()));
+    }
+}

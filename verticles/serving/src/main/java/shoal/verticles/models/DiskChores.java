@@ -1,0 +1,282 @@
+package shoal.verticles.models;
+
+import io.vertx.core.Context;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.base.Hash256;
+import shoal.codec.models.DiskKeeper;
+import shoal.codec.models.DiskKeeper.Chore;
+import shoal.codec.models.DiskKeeper.Effect;
+import shoal.codec.models.DiskKeeper.Input;
+import shoal.codec.models.DiskReport;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.models.ModelList;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.wire.Frame;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.driver.MachineDriver;
+
+/** Drives the {@link DiskKeeper}. Its looks and chores run on threads that end with their work. Any thread may call it. */
+final class DiskChores {
+    private static final Logger LOG = LoggerFactory.getLogger(DiskChores.class);
+
+    private final Host host;
+    private final ModelDisk disk;
+    private final PullRuns pulls;
+    private final Context context;
+    private final MachineDriver<Input, Effect> driver;
+    private final Callable<Boolean> listing;
+    private final Map<Hash256, Holding> holdings = new ConcurrentHashMap<>();
+    private final Set<String> complaints = ConcurrentHashMap.newKeySet();
+
+    /** A coordinator that has not heard of a removal may have the file fetched once more. */
+    private final Map<Hash256, ModelDisk.Claim> freed = new ConcurrentHashMap<>();
+
+    private CompletableFuture<Boolean> nextTurn = new CompletableFuture<>();
+    private CompletableFuture<Boolean> turn = nextTurn;
+    private List<Hash256> mirrored = List.of();
+    private volatile boolean stopped;
+
+    /** Make it on the verticle's context. @param listing adds to the list what is due, and returns false while more is */
+    DiskChores(Context context, Host host, PullRuns pulls, Callable<Boolean> listing) {
+        this.context = context;
+        this.host = host;
+        this.pulls = pulls;
+        this.listing = listing;
+        disk = host.disk();
+        driver = new MachineDriver<>(
+                context.owner(), new DiskKeeper(MachineDriver.nowNanos()), new Input.Tick(), this::carryOut);
+    }
+
+    /** @param doubts as in {@link Input.Stirred} */
+    void stir(boolean doubts) {
+        driver.feed(new Input.Stirred(doubts));
+    }
+
+    /** Blocks until a turn has passed that began after this call. */
+    void tidy() {
+        CompletableFuture.supplyAsync(
+                        () -> {
+                            CompletableFuture<Boolean> next = nextTurn;
+                            driver.feed(new Input.Hurry());
+                            return next;
+                        },
+                        work -> context.runOnContext(_ -> work.run()))
+                .join()
+                .join();
+    }
+
+    /** It blocks. */
+    DiskReport report(long memoryBytes) throws IOException {
+        List<DiskReport.Pull> running = pulls.reports();
+        var held = new LinkedHashMap<Hash256, DiskReport.Held>();
+        for (ModelFiles files : DiskKeeper.newest(host.list().listed()).values()) {
+            Holding holding = holdings.get(files.root());
+            boolean isHashing = isRestored(files) && disk.mayBeRestored(files.root());
+            held.put(
+                    files.root(),
+                    isHashing
+                            ? disk.held(files.root(), files.weights().size(), "")
+                            : holding != null && holding.files().equals(files)
+                                    ? disk.held(files.root(), holding.owedBytes(), holding.trouble())
+                                    : disk.held(files.root(), Holding.estimate(host, files), ""));
+            if (files.projector() instanceof Frame.FileEntry projector) {
+                held.put(projector.piecesRoot(), disk.held(projector.piecesRoot(), 0, ""));
+            }
+        }
+        long promised = pulls.promisedBytes()
+                + held.values().stream().mapToLong(DiskReport.Held::owedBytes).sum();
+        return new DiskReport(
+                Math.clamp(disk.room() - promised, 0, DiskReport.MAX_ROOM_BYTES),
+                memoryBytes,
+                List.copyOf(held.values()),
+                running,
+                holdings.values().stream()
+                        .flatMap(holding -> holding.waits().stream())
+                        .toList());
+    }
+
+    /** The owner describes the files of {@code up} anew, and never restores them. */
+    private boolean isRestored(ModelFiles files) {
+        return host.list().listed().stream()
+                .anyMatch(entry -> !(host.book().isOwner() && kept().contains(entry.file()))
+                        && entry.files() instanceof ModelFiles other
+                        && other.root().equals(files.root()));
+    }
+
+    private Set<String> kept() {
+        return Set.copyOf(host.book().roster().charter().models());
+    }
+
+    /** A file that was freed before has to be looked at again. It blocks. */
+    boolean reclaim(Hash256 root) {
+        ModelDisk.Claim claim = freed.remove(root);
+        if (claim != null) {
+            disk.claim(root, claim.name());
+            stir(false);
+        }
+        return claim != null;
+    }
+
+    private void carryOut(Effect effect) {
+        switch (effect) {
+            case Effect.Look() -> {
+                turn = nextTurn;
+                nextTurn = new CompletableFuture<>();
+                Host.startThread("model-disk", () -> driver.feed(look()));
+            }
+            case Effect.Work(List<Chore> chores) -> {
+                CompletableFuture<Boolean> end = turn;
+                Host.startThread("model-disk", () -> {
+                    Set<Chore> undone = chores.stream()
+                            .filter(chore -> !attempt(() -> work(chore)))
+                            .collect(Collectors.toSet());
+                    driver.feed(new Input.Worked(undone));
+                    end.complete(true);
+                });
+            }
+        }
+    }
+
+    /** A pull claims its files before it lists them, and ends after that, so they are read in this order. */
+    private Input look() {
+        attempt(() -> {
+            pulls.review();
+            return true;
+        });
+        List<ModelDisk.Claim> claims = disk.claims();
+        Set<String> pulling = pulls.runningNames();
+        ModelList list = host.list();
+        // A machine that computes nothing does not answer.
+        Set<Hash256> loaded = Blocking.await(host.bus()
+                .ask(Addresses.LOADED, new Local.AskLoaded())
+                .map(all ->
+                        all.shards().stream().map(Local.LoadedShard::piecesRoot).collect(Collectors.toSet()))
+                .otherwise(Set.of()));
+        return new Input.Looked(list, kept(), host.book().isOwner(), claims, pulling, loaded);
+    }
+
+    private boolean attempt(Callable<Boolean> work) {
+        try {
+            return stopped || work.call();
+        } catch (Exception | Error failure) {
+            if (!stopped && complaints.add(Host.reason(failure))) {
+                LOG.warn("the models' files are not in order yet: {}", Host.reason(failure));
+            }
+            return false;
+        }
+    }
+
+    /** Returns false if it has to be done again. */
+    private boolean work(Chore chore) throws Exception {
+        switch (chore) {
+            case Chore.Describe(ModelEntry entry) -> {
+                return describe(entry);
+            }
+            case Chore.Restore(ModelEntry entry, ModelFiles files) -> {
+                String file = ModelEntry.fileOf(entry.name(), entry.stamp());
+                disk.restore(files.root(), file);
+                if (files.projector() instanceof Frame.FileEntry projector) {
+                    disk.restore(projector.piecesRoot(), ProjectorNames.forModel(file));
+                }
+            }
+            case Chore.FreeSources(Hash256 root) -> disk.freeSources(root);
+            case Chore.Note(Hash256 root, String name) -> disk.claim(root, name);
+            case Chore.Bring(ModelFiles files, boolean isKept) -> {
+                Holding holding =
+                        holdings.get(files.root()) instanceof Holding begun ? begun : new Holding(host, files);
+                holdings.put(files.root(), holding);
+                tellWebSeeds();
+                Host.startThread("model-share", () -> driver.feed(new Input.Brought(files, holding.bring(isKept))));
+            }
+            case Chore.Release(ModelFiles files) -> {
+                if (holdings.remove(files.root()) instanceof Holding holding) {
+                    tellWebSeeds();
+                    holding.end();
+                }
+            }
+            case Chore.StopFetching(Hash256 root) -> host.bus().tell(Addresses.FETCH_CANCEL, root);
+            case Chore.Forget(DiskKeeper.Claim claim) -> disk.forget((ModelDisk.Claim) claim);
+            case Chore.Free(DiskKeeper.Claim claim) -> {
+                disk.free((ModelDisk.Claim) claim);
+                freed.put(claim.root(), (ModelDisk.Claim) claim);
+            }
+            case Chore.Save() -> {
+                tellIfMirrored();
+                host.book().models().save();
+                return listing.call();
+            }
+        }
+        return true;
+    }
+
+    private void tellWebSeeds() {
+        var seeds = new HashMap<Hash256, URI>();
+        holdings.forEach((root, holding) -> {
+            if (holding.files().webSeed() instanceof URI seed && disk.isOnHub(seed)) {
+                seeds.put(root, seed);
+            }
+        });
+        host.bus().tell(Addresses.WEB_SEEDS, Map.copyOf(seeds));
+    }
+
+    private void tellIfMirrored() {
+        List<Hash256> whole = host.book().models().all().stream()
+                .filter(SwarmModel::kept)
+                .flatMap(model -> Stream.ofNullable(model.weights()))
+                .map(Frame.FileEntry::piecesRoot)
+                .filter(disk::hasWhole)
+                .toList();
+        long wanted =
+                host.book().models().all().stream().filter(SwarmModel::kept).count();
+        if (host.book().models().isMirroredHere() && !whole.equals(mirrored) && wanted > 0 && whole.size() == wanted) {
+            mirrored = whole;
+            host.bus().tell(Addresses.MIRRORED, true);
+        }
+    }
+
+    private boolean describe(ModelEntry entry) throws IOException {
+        Path link = host.book().models().namedLinks().resolve(entry.file());
+        String projectorName = ProjectorNames.forModel(entry.file());
+        Frame.FileEntry projector = disk.named(entry.name(), projectorName).orElse(null);
+        Frame.FileEntry weights = projector == null && Files.exists(link.resolveSibling(projectorName))
+                ? null
+                : disk.named(entry.name(), entry.file()).orElse(null);
+        if (weights == null) {
+            return false;
+        }
+        ModelFiles files = entry.files();
+        if (files == null || !files.weights().equals(weights) || !Objects.equals(files.projector(), projector)) {
+            host.book()
+                    .models()
+                    .put(entry.withFiles(ModelDisk.whole(
+                            link, weights, projector, List.of(), host.book().machine())));
+        }
+        return true;
+    }
+
+    void stop() {
+        stopped = true;
+        driver.stop();
+        holdings.values().forEach(Holding::stop);
+    }
+}

@@ -1,0 +1,153 @@
+package shoal.verticles.models;
+
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.models.DiskReport;
+import shoal.codec.models.ModelList;
+import shoal.codec.models.Pulls;
+import shoal.verticles.power.SleepLock;
+
+/** Drives {@link Pulls}. Each pull is noted on disk until its model is listed or removed. It is thread-safe, and blocks. */
+final class PullRuns {
+    private static final Logger LOG = LoggerFactory.getLogger(PullRuns.class);
+
+    private final Host host;
+    private final ModelGossip gossip;
+    private final Set<String> origins;
+    private final Notes<Pull.Note> notes;
+    private final Pulls pulls;
+    private final Map<Long, Pull> all = new HashMap<>();
+    private ModelList list = ModelList.EMPTY;
+    private long runs;
+    private boolean stopped;
+
+    /** @param origins {@code api.pullOrigins} */
+    PullRuns(Host host, ModelGossip gossip, Set<String> origins) throws IOException {
+        this.host = host;
+        this.gossip = gossip;
+        this.origins = origins;
+        pulls = new Pulls(host.book().machine());
+        notes = new Notes<>(host.book().models().folder().resolve("pulls.json"), Pull.Note[].class);
+    }
+
+    /** Goes on with those that the last process left. No client follows them, so each sees to its layers itself. */
+    synchronized void resume(Deliveries deliveries) {
+        for (Pull.Note note : notes.all()) {
+            run(note, true).end().thenAccept(failure -> {
+                if (failure.isEmpty()) {
+                    Host.startThread(
+                            "model-delivery",
+                            () -> deliveries.deliver(note.name().shown(), gossip.survey(), _ -> {}));
+                }
+            });
+        }
+    }
+
+    /** Returns the pull of that name that runs already, or else a new one, which takes over what a failed one wrote. */
+    synchronized Pull begin(PullName name) {
+        review();
+        return pulls.running(name.shown())
+                .map(all::get)
+                .orElseGet(() -> run(
+                        new Pull.Note(
+                                name,
+                                host.book().models().stampFor(name.shown()),
+                                notes.all().stream()
+                                        .filter(note -> note.isOf(name))
+                                        .flatMap(note -> note.written().stream())
+                                        .toList()),
+                        false));
+    }
+
+    private Pull run(Pull.Note note, boolean isLeftOver) {
+        var pull = new Pull(++runs, host, notes, note, isLeftOver, this::feed);
+        all.put(runs, pull);
+        feed(new Pulls.Input.Begin(runs, note.name().shown(), note.stamp(), pull.hasFiles()));
+        return pull;
+    }
+
+    /** Lets the pulls see the list as it is now. */
+    synchronized void review() {
+        list = host.list();
+        handle(new Pulls.Input.Listed(list));
+    }
+
+    private synchronized void feed(Pulls.Input input) {
+        if (!list.equals(host.list())) {
+            review();
+        }
+        handle(input);
+    }
+
+    private void handle(Pulls.Input input) {
+        if (!stopped) {
+            var known = Map.copyOf(all);
+            List<Pulls.Effect> effects = List.copyOf(pulls.handle(input, System.nanoTime()));
+            all.keySet().removeIf(run -> pulls.report(run).isEmpty());
+            effects.forEach(effect -> carryOut(effect, Objects.requireNonNull(known.get(effect.run()))));
+        }
+    }
+
+    private void carryOut(Pulls.Effect effect, Pull pull) {
+        switch (effect) {
+            case Pulls.Effect.Ask(long run) ->
+                pull.attempt(() -> {
+                    pull.save();
+                    return new Pulls.Input.Surveyed(run, gossip.survey());
+                });
+            case Pulls.Effect.Acquire(long run) ->
+                pull.attempt(() -> {
+                    try (var _ = SleepLock.take()) {
+                        host.book()
+                                .models()
+                                .put(new Acquisition(host, gossip, pull, origins, this::promisedBytes).run());
+                    }
+                    return new Pulls.Input.Ended(run, "", pull.hasFiles());
+                });
+            case Pulls.Effect.Cancel _ -> pull.cancel();
+            case Pulls.Effect.Discard(long run) -> {
+                try {
+                    host.disk().discard(pull.written());
+                    handle(new Pulls.Input.Discarded(run));
+                } catch (IOException failure) {
+                    LOG.debug("the files of an ended pull stay for now: {}", Host.reason(failure));
+                }
+            }
+            case Pulls.Effect.Forget _ -> pull.forget();
+            case Pulls.Effect.Over(long _, String failure) -> {
+                if (!failure.isEmpty()) {
+                    LOG.info("{} was not pulled: {}", pull.note().name().shown(), failure);
+                }
+                pull.end().complete(failure);
+            }
+        }
+    }
+
+    synchronized Optional<DiskReport.Pull> report(Pull pull) {
+        return pulls.report(pull.number());
+    }
+
+    synchronized List<DiskReport.Pull> reports() {
+        return pulls.reports();
+    }
+
+    synchronized Set<String> runningNames() {
+        return pulls.runningNames();
+    }
+
+    synchronized long promisedBytes() {
+        return pulls.promisedBytes();
+    }
+
+    synchronized void stop() {
+        stopped = true;
+        all.values().forEach(Pull::cancel);
+    }
+}
