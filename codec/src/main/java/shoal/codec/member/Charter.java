@@ -92,6 +92,12 @@ public record Charter(
         return new Charter(name, cluster, isPrivate, others, relays, models, modelBytes, presets, settings);
     }
 
+    Charter withSetting(String key, String json) {
+        var all = new HashMap<>(settings);
+        all.put(key, json);
+        return new Charter(name, cluster, isPrivate, addresses, relays, models, modelBytes, presets, all);
+    }
+
     void write(ByteWriter out) {
         out.putText(name).putText(cluster).putVarint(isPrivate ? 1 : 0);
         Fields.putAddresses(out, addresses);

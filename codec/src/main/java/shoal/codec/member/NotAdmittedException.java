@@ -4,7 +4,7 @@ package shoal.codec.member;
 public final class NotAdmittedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    NotAdmittedException(String message) {
+    public NotAdmittedException(String message) {
         super(message);
     }
 }

@@ -20,7 +20,8 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
         DELEGATION,
         ROSTER,
         CLAIM,
-        RECEIPT;
+        RECEIPT,
+        ACT;
 
         byte[] before(ByteBuffer content) {
             return new ByteWriter()
@@ -69,9 +70,14 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
         }
     }
 
+    /** Whose it claims to be. */
+    public NodeId signer() {
+        return NodeId.ofPublicKey(Frame.copy(publicKey));
+    }
+
     /** Whether that very key signed the content for this purpose. */
     public boolean isBy(NodeId signer, Purpose purpose) {
-        return NodeId.ofPublicKey(Frame.copy(publicKey)).equals(signer) && verifies(purpose);
+        return signer().equals(signer) && verifies(purpose);
     }
 
     private boolean verifies(Purpose purpose) {

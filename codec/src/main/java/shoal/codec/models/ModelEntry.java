@@ -110,6 +110,11 @@ public record ModelEntry(
         return new ModelEntry(name, later, 0, State.PULLED, file, source, preset, withheld, files, sourcesFreed);
     }
 
+    /** As a successor swarm has it: pulled, and with as much of its preset as this machine knows. */
+    public ModelEntry inherited() {
+        return new ModelEntry(name, stamp + 1, 0, State.PULLED, file, source, preset, false, files, sourcesFreed);
+    }
+
     public ModelEntry withoutSources() {
         return new ModelEntry(name, stamp, revision + 1, state, file, source, preset, withheld, files, true);
     }

@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import shoal.verticles.cli.swarm.AdminCommand;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -103,6 +104,7 @@ final class ShoalCommand implements Runnable {
                             entry("invite", InviteCommand.class),
                             entry("members", MembersCommand.class),
                             entry("remove", RemoveCommand.class),
+ entry("admin", AdminCommand.class),
                             entry("leave", LeaveCommand.class),
                             entry("plan", PlanCommand.class),
                             entry("doctor", DoctorCommand.class),

@@ -48,7 +48,7 @@ public final class MemberMachine implements AutoCloseable {
         boolean reachable =
                 book.roster().member(book.machine()).filter(Member::reachable).isPresent();
         RoleProcess process = machine.start(
-                reader -> reader.option("the roster", "bootstrap", bootstraps(Stream.of(book.owner())))
+                reader -> reader.option("the roster", "bootstrap", bootstraps(Stream.concat(Stream.of(book.owner()), book.administrators().stream().filter(id -> !id.equals(book.machine()))).distinct()))
                         .set("relay.serve="
                                 + Objects.requireNonNullElse(shared.relay().serve(), reachable)),
                 (_, reader) -> {
@@ -59,7 +59,7 @@ public final class MemberMachine implements AutoCloseable {
         RoleProcess.Running node = process.running();
         String page = machine.page();
         node.deploy(new ModelsVerticle(node.peers(), node.bus(), node.profile(), node.store(), book));
-        node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page), departure, started));
+        node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page, settings.software()), departure, started));
         addresses.start();
         return page;
     }

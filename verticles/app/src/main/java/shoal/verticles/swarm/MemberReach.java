@@ -23,7 +23,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /**
  * Keeps a member in touch when addresses change: it tells its own, and looks in the local network for an owner that does not answer.
- * Meanwhile the first successors can be found there, and are looked for too.
+ * Meanwhile the other administrators and the first successors can be found there, and are looked for too.
  */
 final class MemberReach implements AddressWatch.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(MemberReach.class);
@@ -61,15 +61,13 @@ final class MemberReach implements AddressWatch.Listener {
             searches = 0;
             nextSearchNanos = System.nanoTime();
         } else if (System.nanoTime() - nextSearchNanos >= 0) {
-            List<NodeId> successors = book.roster()
-                    .successors()
-                    .limit(SOUGHT_SUCCESSORS)
-                    .map(Member::id)
+            List<NodeId> successors = Stream.concat(book.administrators().stream(), book.roster().successors().limit(SOUGHT_SUCCESSORS).map(Member::id))
+                    .distinct()
                     .toList();
             if (searches == 0 && successors.contains(book.machine())) {
                 announcement.begin(own, book, machine.port());
             }
-            Stream.concat(Stream.of(book.owner()), successors.stream())
+            successors.stream()
                     .filter(id -> !id.equals(book.machine()) && !connected.contains(id))
                     .forEach(id -> search(quic, id));
             nextSearchNanos = System.nanoTime() + SEARCHES.nanos(searches++);

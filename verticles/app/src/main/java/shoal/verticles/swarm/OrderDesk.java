@@ -1,5 +1,7 @@
 package shoal.verticles.swarm;
 
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
@@ -21,7 +23,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.membership.Administrator;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -66,7 +68,7 @@ final class OrderDesk extends VerticleBase {
         return switch (order.path("order").asString("")) {
             case "status" -> view.status();
             case "capacities" -> new CapacitySurvey(node, book).all(order.path("types"));
-            case "members" -> view.members().map(json -> json.put("may_invite", book.isOwner()));
+            case "members" -> view.members().map(json -> json.put("may_invite", book.isAdministrator()));
             case "page" ->
                 Future.succeededFuture(answer.put("page", view.page()).put("key_file", keyFile()));
             case "started" -> Future.fromCompletionStage(started, context).map(answer);
@@ -74,7 +76,7 @@ final class OrderDesk extends VerticleBase {
             case "invite" -> vertx.executeBlocking(() -> invite(order, answer));
             case "withdraw" ->
                 vertx.executeBlocking(() -> {
-                    new SwarmOwner(book)
+                    new Administrator(book)
                             .withdraw(order.path("tickets")
                                     .valueStream()
                                     .map(ticket -> Hash256.parse(ticket.asString()))
@@ -84,9 +86,15 @@ final class OrderDesk extends VerticleBase {
             case "remove" ->
                 vertx.executeBlocking(() -> answer.put(
                         "name",
-                        new SwarmOwner(book)
+                        new Administrator(book)
                                 .remove(order.path("member").asString())
                                 .name()));
+            case "appoint" -> vertx.executeBlocking(() -> answer.put("name", new Administrator(book).appoint(order.path("member").asString()).name()));
+            case "dismiss" -> vertx.executeBlocking(() -> answer.put("name", new Administrator(book).dismiss(order.path("member").asString()).name()));
+            case "configure" -> vertx.executeBlocking(() -> {
+                new Administrator(book).configure(order.path("key").asString(), order.path("value").toString());
+                return answer;
+            });
             case "leave" -> leave().map(told -> answer.put("owner_told", told));
             default ->
                 Future.failedFuture(
@@ -121,18 +129,18 @@ final class OrderDesk extends VerticleBase {
     private ObjectNode invite(JsonNode order, ObjectNode answer) throws IOException {
         Right right = Right.valueOf(order.path("right").asString());
         boolean mayCoordinate = order.path("may_coordinate").asBoolean(true) && right.includes(Right.COMPUTE);
-        InvitationCode code = new SwarmOwner(book)
+        InvitationCode code = new Administrator(book)
                 .invite(
                         right,
                         Duration.ofSeconds(order.path("seconds").asLong()),
                         order.path("uses").asInt(),
-                        mayCoordinate);
+                        mayCoordinate, node.peers().advertised());
         return answer.put("code", code.text())
                 .put("id", Hash256.sha256(code.ticket().duplicate()).toShortHex())
                 .put("may_coordinate", mayCoordinate);
     }
 
-    /** Others take the layers over first, so that no answer waits. Completes with whether the owner has heard of it. */
+    /** Others take the layers over first, so that no answer waits. Completes with whether an administrator has heard of it. */
     private Future<Boolean> leave() {
         if (book.isOwner()) {
             return Future.failedFuture("the owner cannot leave its swarm.");
@@ -140,10 +148,7 @@ final class OrderDesk extends VerticleBase {
         departure.begin();
         return node.bus()
                 .ask(Addresses.LEAVE, new Local.Leave())
-                .transform(_ -> node.peers()
-                        .connect(book.owner())
-                        .compose(owner -> owner.ask(StreamKind.MEMBERS, MembershipVerticle.LEAVING, OWNER_TIMEOUT))
-                        .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                .transform(_ -> tellLeaving())
                 .map(true)
                 .otherwise(false)
                 .onComplete(_ -> vertx.setTimer(
@@ -153,5 +158,15 @@ final class OrderDesk extends VerticleBase {
                                     return null;
                                 })
                                 .onComplete(_ -> departure.answered())));
+    }
+
+    private Future<?> tellLeaving() {
+        Future<Frame> told = Future.failedFuture("no administrator answers");
+        for (NodeId id : book.administrators()) {
+            told = id.equals(book.machine()) ? told : told.recover(_ -> node.peers().connect(id)
+                    .compose(peer -> peer.ask(StreamKind.MEMBERS, MembershipVerticle.LEAVING, OWNER_TIMEOUT))
+                    .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
+        }
+        return told;
     }
 }

@@ -1,5 +1,6 @@
 package shoal.verticles.swarm;
 
+import shoal.codec.wire.Right;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,7 +26,7 @@ import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.membership.Administrator;
 import shoal.verticles.models.ModelsVerticle;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.StoredFile;
@@ -77,7 +78,7 @@ public final class OwnerMachine implements AutoCloseable {
         var watch = new AddressWatch(settings, reach);
         addresses = watch;
         List<Endpoint> inside = settings.addresses(machine.port());
-        new SwarmOwner(book).amend(charter -> charter.withAddresses(inside));
+        new Administrator(book).amend(charter -> charter.withAddresses(inside));
         arriving = List.copyOf(coming);
         BiConsumer<SwarmModel, ProfileReader> coordinations = (model, reader) -> {
             reader.set("bootstrap=" + machine.here())
@@ -90,6 +91,7 @@ public final class OwnerMachine implements AutoCloseable {
                             "torrent.links",
                             links(model.file()::equals).toList());
             keepPrivate(reader);
+            SettingScope.apply(book.roster().charter(), reader); // Another administrator may have changed them.
         };
         Profile own = settings.profile();
         RoleProcess.Running node = machine.start(
@@ -117,7 +119,7 @@ public final class OwnerMachine implements AutoCloseable {
             node.deploy(new LinkVerticle(node.bus(), List.of(file.link()), completion));
         }
         node.deploy(new ModelsVerticle(node.peers(), node.bus(), node.profile(), node.store(), book));
-        view = new SwarmView(node, book, page());
+        view = new SwarmView(node, book, page(), settings.software());
         node.deploy(new OrderDesk(node, book, view, new Departure(), started));
     }
 
@@ -203,11 +205,12 @@ public final class OwnerMachine implements AutoCloseable {
         machine.onPipeline(_ -> listener.run());
     }
 
-    /** Returns only by a failure. */
+    /** Returns when another administrator has removed this machine. */
     public void run() throws IOException, InterruptedException {
-        while (true) {
+        while (book.right() != Right.GUEST) {
             machine.awaitChange(Duration.ofDays(1));
         }
+        book.end();
     }
 
     /** Lets the command go on that has started this machine in the background. */

@@ -17,7 +17,7 @@ import shoal.codec.base.Endpoint;
 import shoal.verticles.lan.PortMapping;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.membership.Administrator;
 import shoal.verticles.peer.Reach;
 
 /** Keeps the owner's machine reachable: its present addresses stand in the roster and in mDNS, and the router forwards its port. */
@@ -118,7 +118,7 @@ final class OwnerReach implements AddressWatch.Listener {
         PortMapping open = mapping;
         List<Endpoint> all = addresses(settings.addresses(port), open == null ? null : open.outside());
         machine.endpoint().ifPresent(quic -> quic.advertise(all));
-        new SwarmOwner(book).amend(charter -> charter.withAddresses(all));
+        new Administrator(book).amend(charter -> charter.withAddresses(all));
     }
 
     /**

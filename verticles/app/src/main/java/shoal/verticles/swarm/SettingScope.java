@@ -1,5 +1,6 @@
 package shoal.verticles.swarm;
 
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -15,7 +16,7 @@ import tools.jackson.databind.json.JsonMapper;
 public enum SettingScope {
     /** It stays with the machine. */
     MACHINE,
-    /** The owner signs it with the roster, and it holds under every coordinator. */
+    /** An administrator signs it, and it holds under every coordinator. */
     SWARM,
     /** It follows from the store, the roster and the models. */
     DERIVED;
@@ -82,6 +83,13 @@ public enum SettingScope {
                         "the swarm's setting {} does not hold while this machine coordinates. Update Shoal here.", key);
             }
         });
+    }
+
+    /** Those of a charter's keys that this version can apply. */
+    public static Map<String, String> usable(Charter charter) {
+        var usable = new HashMap<>(charter.settings());
+        usable.entrySet().removeIf(each -> !isUsable(each.getKey(), each.getValue()));
+        return usable;
     }
 
     private static boolean isUsable(String key, String json) {

@@ -27,11 +27,13 @@ import tools.jackson.databind.node.ObjectNode;
 public final class SwarmView {
     private final Peers peers;
     private final SwarmBook book;
+    private final String software;
     private final Context loop;
     private final CommandBus bus;
     private final @Nullable String page;
 
-    SwarmView(RoleProcess.Running node, SwarmBook book, @Nullable String page) {
+    SwarmView(RoleProcess.Running node, SwarmBook book, @Nullable String page, String software) {
+        this.software = software;
         this.book = book;
         this.page = page;
         peers = node.peers();
@@ -46,7 +48,7 @@ public final class SwarmView {
     }
 
     /** The roster alone, which a machine knows also while nothing runs. */
-    public static ObjectNode roster(SwarmBook book) {
+    public static ObjectNode roster(SwarmBook book, String software) {
         Roster roster = book.roster();
         ObjectNode json = JsonMapper.shared()
                 .createObjectNode()
@@ -58,9 +60,12 @@ public final class SwarmView {
             members.addObject()
                     .put("name", member.name())
                     .put("id", member.id().toHex())
+                    .put("administrator", book.administration().administrators().contains(member))
+                    .put("version", member.id().equals(book.machine()) ? software.replaceFirst("^shoal ", "") : book.versions().of(member.id()))
+                    .put("must_upgrade", book.toUpgrade().contains(member))
                     .put(
                             "role",
-                            member.equals(roster.owner())
+                            book.administration().hasOwner() && member.equals(roster.owner())
                                     ? "owner"
                                     : member.right() == Right.COORDINATE
                                             ? "standby"
@@ -76,7 +81,7 @@ public final class SwarmView {
 
     private Future<ObjectNode> members(SwarmPicture swarm) {
         return peers.connected().map(connected -> {
-            ObjectNode json = roster(book);
+            ObjectNode json = roster(book, software);
             for (JsonNode member : json.path("members")) {
                 NodeId id = NodeId.parse(member.path("id").asString());
                 boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON;

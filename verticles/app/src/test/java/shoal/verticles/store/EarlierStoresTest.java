@@ -31,7 +31,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.SampleContacts;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.membership.Administrator;
 import shoal.verticles.swarm.RoleStores;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -89,7 +89,7 @@ class EarlierStoresTest {
             SwarmBook book = SwarmBook.open(root).orElseThrow();
             assertTrue(book.isOwner());
             assertEquals("kitchen", book.name());
-            Ledger.Entry invited = new SwarmOwner(book).ledger().entries().getFirst();
+            Ledger.Entry invited = new Administrator(book).ledger().entries().getFirst();
             assertEquals(Ledger.State.OPEN, invited.state(invited.invitation().issuedAt()));
             assertTrue(invited.invitation().mayCoordinate());
         }
@@ -115,7 +115,7 @@ class EarlierStoresTest {
             assertEquals(
                     List.of(owner),
                     book.roster().members().stream().map(member -> member.id()).toList());
-            assertEquals(1, new SwarmOwner(book).ledger().entries().size());
+            assertEquals(1, new Administrator(book).ledger().entries().size());
             assertEquals("evidence", Files.readString(root.resolve("node/liars/a.evidence.json")));
             assertEquals("pushed", Files.readString(root.resolve("node/shards/pushed.gguf")));
             assertTrue(Files.notExists(root.resolve("rendezvous")) && Files.notExists(root.resolve("coordinator0")));
@@ -135,7 +135,7 @@ class EarlierStoresTest {
         SampleStore.write(root, REPOSITORY.resolve("config/node.json"));
         SampleContacts.write(root);
         var charter = new Charter("home", "shoal", false, List.of(), List.of(), List.of("m.gguf"), 1);
-        new SwarmOwner(SwarmBook.found(root, charter, "kitchen")).invite(Right.COMPUTE, Duration.ofDays(1), 1, true);
+        new Administrator(SwarmBook.found(root, charter, "kitchen")).invite(Right.COMPUTE, Duration.ofDays(1), 1, true);
         String ending = "-" + formats() + ".zip";
         Path archive = STORES.resolve(stores().stream()
                 .filter(name -> name.endsWith(ending))

@@ -1,5 +1,8 @@
 package shoal.verticles.membership;
 
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import java.util.concurrent.Executors;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.eventbus.ReplyException;
@@ -17,7 +20,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.dht.DhtKeys;
-import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Member;
 import shoal.codec.member.NotAdmittedException;
 import shoal.codec.member.Roster;
@@ -38,7 +40,7 @@ import shoal.verticles.peer.Peers;
 
 /**
  * Keeps a machine's connections in step with the roster. Members exchange rosters when they connect and after each change, so a removal
- * spreads without the owner; each member also calls on the owner and its first successors at intervals. One event loop.
+ * spreads without the owner; each member also calls on the administrators and the first successors at intervals. One event loop.
  */
 public final class MembershipVerticle extends VerticleBase {
     /** What a member tells the owner when it goes. */
@@ -85,22 +87,28 @@ public final class MembershipVerticle extends VerticleBase {
             if (peer.welcome() != null) {
                 exchange(peer);
             }
+            noteVersion(peer);
         });
+        peers.connected().onSuccess(all -> all.forEach(this::noteVersion));
         members = memberIds();
         right = book.right();
         stopListening = book.onChange(() -> context.runOnContext(_ -> changed()));
         introduce();
         call();
-        if (!book.isOwner()) {
-            var calls = new Pulse(vertx, CALL_INTERVAL.toMillis(), REST.toMillis(), () -> {
-                boolean missesOne = !unanswered.isEmpty();
-                call();
-                return missesOne;
-            });
-            peers.onPeerLost(_ -> calls.wake());
-        }
+        var calls = new Pulse(vertx, CALL_INTERVAL.toMillis(), REST.toMillis(), () -> {
+            boolean missesOne = !unanswered.isEmpty();
+            call();
+            return missesOne;
+        });
+        peers.onPeerLost(_ -> calls.wake());
         callOnMembers();
         return Future.succeededFuture();
+    }
+
+    private void noteVersion(PeerConnection peer) {
+        if (peer.role() != Role.CLIENT && peer.right() != Right.GUEST && !peer.id().equals(book.machine()) && peer.has(Feature.MEMBERS)) {
+            vertx.executeBlocking(Executors.callable(() -> book.versions().note(peer)));
+        }
     }
 
     /** Members may know an address that the owner's machine no longer has. */
@@ -168,16 +176,14 @@ public final class MembershipVerticle extends VerticleBase {
         }
     }
 
+    /** An administrator also calls on all members, which may know none of those that are left. */
     private void call() {
-        if (!book.isOwner()) {
-            call(book.owner());
-            book.roster()
-                    .successors()
-                    .limit(CALLED_SUCCESSORS)
-                    .map(Member::id)
-                    .filter(id -> !id.equals(book.machine()))
-                    .forEach(this::call);
-        }
+        Stream<Member> others = book.isAdministrator() && book.administration().hasActs()
+                ? book.roster().members().stream()
+                : book.roster().successors().limit(book.isOwner() ? 0 : CALLED_SUCCESSORS);
+        Stream.concat(book.administrators().stream(), others.map(Member::id))
+                .filter(id -> !id.equals(book.machine()))
+                .forEach(this::call);
     }
 
     private void call(NodeId id) {
@@ -185,34 +191,38 @@ public final class MembershipVerticle extends VerticleBase {
             unanswered.add(id);
             peers.connect(id)
                     .onSuccess(_ -> unanswered.remove(id))
-                    .compose(
-                            this::exchange,
-                            failure -> id.equals(book.owner()) ? askWhetherRemoved() : Future.failedFuture(failure))
+                    .compose(this::exchange, failure -> id.equals(book.owner()) || isRefusal(failure) ? callAsGuest(id) : Future.failedFuture(failure))
                     .onComplete(_ -> calling.remove(id));
         }
     }
 
+    private static boolean isRefusal(@Nullable Throwable failure) {
+        return failure instanceof PeerRefusedException refused && refused.code() == ErrorCode.NOT_ALLOWED;
+    }
+
+    /** One of the two may lack the acts that admit the other, or that remove it. Those prove themselves, so they can pass between guests. */
+    private Future<Void> callAsGuest(NodeId id) {
+        List<Endpoint> addresses = id.equals(book.owner()) ? book.roster().charter().addresses() : book.roster().member(id).map(Member::addresses).orElse(List.of());
+        return peers.connectAsGuest(id.hash().toBytes(), addresses).compose(peer -> (peer.has(Feature.ADMINISTRATORS) ? tellRecords(peer) : Future.succeededFuture())
+                .transform(_ -> id.equals(book.owner()) && !book.administration().hasActs() ? askWhetherRemoved(peer) : Future.succeededFuture())
+                .onComplete(_ -> peer.close()));
+    }
+
     /** Any process at the owner's address could refuse a hello. On a guest's connection the owner's key is proven before it answers. */
-    private Future<Void> askWhetherRemoved() {
-        return peers.connectAsGuest(
-                        Frame.copy(InvitationCode.prefixOf(book.owner())),
-                        book.roster().charter().addresses())
-                .compose(owner -> owner.ask(StreamKind.MEMBERS, STANDING, ASK_TIMEOUT)
-                        .onComplete(_ -> owner.close())
-                        .transform(answer -> owner.id().equals(book.owner())
-                                        && answer.cause() instanceof PeerRefusedException refused
-                                        && refused.code() == ErrorCode.NOT_ALLOWED
-                                ? vertx.executeBlocking(() -> {
-                                    book.end();
-                                    return null;
-                                })
-                                : Future.succeededFuture()));
+    private Future<Void> askWhetherRemoved(PeerConnection owner) {
+        return owner.ask(StreamKind.MEMBERS, STANDING, ASK_TIMEOUT).transform(answer -> isRefusal(answer.cause())
+                ? vertx.executeBlocking(() -> {
+                    book.end();
+                    return null;
+                })
+                : Future.succeededFuture());
     }
 
     private Future<Void> exchange(PeerConnection peer) {
-        if (!peer.has(Feature.MEMBERS)) {
-            return Future.succeededFuture();
-        }
+        return peer.has(Feature.MEMBERS) ? tellRecords(peer) : Future.succeededFuture();
+    }
+
+    private Future<Void> tellRecords(PeerConnection peer) {
         return peer.ask(StreamKind.MEMBERS, book.news(), ASK_TIMEOUT)
                 .compose(answer -> vertx.<Void>executeBlocking(
                         () -> {
@@ -241,17 +251,21 @@ public final class MembershipVerticle extends VerticleBase {
     private Frame answerStranger(PeerConnection peer, Frame question) throws IOException {
         switch (question) {
             case Frame.Redeem wish
-            when book.isOwner() -> {
-                return new SwarmOwner(book).admit(wish, peer.id(), !peer.has(Feature.TAKEOVER));
+            when book.isAdministrator() -> {
+                return new Administrator(book).admit(wish, peer);
             }
             case Frame.RosterNews news
             when peer.right() != Right.GUEST -> {
                 book.consider(news, peer.right());
                 return book.news();
             }
+            case Frame.Redeem _ -> throw new NotAdmittedException("the machine that made the invitation is no administrator any more. Ask for another.");
+            case Frame.RosterNews news -> {
+                return book.considerGuest(news, peer.id()).orElseThrow(() -> new NotAdmittedException("the roster is told to members alone."));
+            }
             case Frame.Order order
-            when book.isOwner() && peer.right() != Right.GUEST && order.equals(LEAVING) -> {
-                new SwarmOwner(book).letGo(peer.id());
+            when book.isAdministrator() && peer.right() != Right.GUEST && order.equals(LEAVING) -> {
+                new Administrator(book).letGo(peer.id());
                 return new Frame.Order("{}");
             }
             case Frame.Order order

@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.member.SwarmRecords;
+import shoal.codec.member.Administration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -43,18 +45,20 @@ public final class SwarmBook {
 
     private final SwarmClock clock;
     private final ModelBook models;
+    private final MemberVersions versions;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
     private volatile SwarmFile file;
-    private volatile Roster roster;
+    private volatile Administration administration;
     private volatile boolean ended;
 
     private SwarmBook(Path store, SwarmFile file) throws IOException {
         this.store = store;
         this.file = file;
         clock = new SwarmClock(store);
-        roster = Roster.open(file.roster(), file.owner());
-        membership = Membership.open(file.membership(), file.owner());
+        versions = new MemberVersions(store);
+        administration = Administration.of(file.owner(), file.records());
+        membership = Membership.open(file.membership(), administration.hasActs() ? file.membership().signer() : file.owner());
         Identity key = machineKey(store);
         boolean isMoving = !key.nodeId().equals(membership.machine()) && Files.exists(rendezvousKey(store));
         machine = isMoving ? Identity.loadOrCreate(rendezvousKey(store)) : key;
@@ -96,7 +100,7 @@ public final class SwarmBook {
         new SwarmFile(
                         book.owner(),
                         own.sign(key),
-                        book.roster.withOwnerAt(book.owner()).sign(key),
+                        new SwarmRecords(book.roster().withOwnerAt(book.owner()).sign(key), List.of()),
                         book.ledger())
                 .write(store);
         Files.move(rendezvousKey(store), files(store).resolve("identity.pem"), StandardCopyOption.ATOMIC_MOVE);
@@ -128,20 +132,20 @@ public final class SwarmBook {
                 new SwarmFile(
                         owner.nodeId(),
                         own.sign(owner),
-                        Roster.found(charter, first).sign(owner),
+                        new SwarmRecords(Roster.found(charter, first).sign(owner), List.of()),
                         Ledger.EMPTY));
     }
 
-    /** Keeps what the owner answered to an invitation. @throws MalformedException if the owner did not sign it for this machine */
-    public static SwarmBook admitted(Path store, NodeId owner, Frame.Admitted answer) throws IOException {
+    /** Keeps what an administrator answered to its invitation. @throws MalformedException unless that admits this machine */
+    public static SwarmBook admitted(Path store, NodeId inviter, Frame.Admitted answer) throws IOException {
+        SwarmRecords records = SwarmRecords.parse(answer.roster().signed());
+        Signed membership = Signed.parse(answer.membership());
+        NodeId owner = records.roster().signer();
+        if (Administration.of(owner, records).rightOf(Membership.open(membership, inviter), inviter).isEmpty()) {
+            throw new MalformedException("the machine that made the invitation may not admit members");
+        }
         Files.deleteIfExists(ModelBook.file(store)); // It may be another swarm's.
-        SwarmBook book = keep(
-                store,
-                new SwarmFile(
-                        owner,
-                        Signed.parse(answer.membership()),
-                        Signed.parse(answer.roster().signed()),
-                        Ledger.EMPTY));
+        SwarmBook book = keep(store, new SwarmFile(owner, membership, records, Ledger.EMPTY));
         book.clock.follow(answer.roster().epochSeconds());
         return book;
     }
@@ -152,13 +156,13 @@ public final class SwarmBook {
         return book;
     }
 
-    /** The id of the owner's machine. If that runs an earlier version, it is that of its rendezvous. */
+    /** The id of the machine that founded the swarm, which stays the swarm's id when that is removed. If that runs an earlier version, it is that of its rendezvous. */
     public NodeId owner() {
         return file.owner();
     }
 
     public boolean isOwner() {
-        return membership.right() == Right.COORDINATE;
+        return membership.right() == Right.COORDINATE && file.membership().signer().equals(owner());
     }
 
     public Path store() {
@@ -170,17 +174,40 @@ public final class SwarmBook {
     }
 
     public Roster roster() {
-        return roster;
+        return administration.roster();
+    }
+
+    public Administration administration() {
+        return administration;
+    }
+
+    /** The owner is one. */
+    public boolean isAdministrator() {
+        return right() != Right.GUEST && (isOwner() || administration.isAdministrator(machine()));
+    }
+
+    /** The ids by which the administrators are reached, the owner's first. */
+    public List<NodeId> administrators() {
+        return administration.hasActs() ? administration.administrators().stream().map(Member::id).toList() : List.of(owner());
+    }
+
+    public MemberVersions versions() {
+        return versions;
+    }
+
+    /** The members that keep the swarm from having administrators, until they are upgraded or met again. */
+    public List<Member> toUpgrade() {
+        return roster().members().stream().filter(member -> !administration.hasActs() && !member.id().equals(machine()) && !versions.isCurrent(member.id())).toList();
     }
 
     /** This machine's name in the roster. */
     public String name() {
-        return roster.member(machine()).map(Member::name).orElse(machine().toShortHex());
+        return roster().member(machine()).map(Member::name).orElse(machine().toShortHex());
     }
 
     /** {@link Right#GUEST} once the membership has ended. */
     public Right right() {
-        return ended ? Right.GUEST : roster.rightOf(membership).orElse(Right.GUEST);
+        return ended ? Right.GUEST : administration.rightOf(membership, file.membership().signer()).orElse(Right.GUEST);
     }
 
     public InstantSource clock() {
@@ -233,53 +260,79 @@ public final class SwarmBook {
 
             @Override
             public Right judge(NodeId peer, ByteBuffer shown) {
-                try {
-                    return roster.rightOf(Membership.verify(shown, owner(), peer))
-                            .orElseThrow(() -> new PeerRefusedException(
-                                    ErrorCode.NOT_ALLOWED,
-                                    "this machine was removed from the swarm. Ask its owner for a new invitation."));
-                } catch (MalformedException foreign) {
-                    throw new PeerRefusedException(
-                            ErrorCode.NOT_ALLOWED, "the membership is not of this swarm: it has another owner.");
-                }
+                return SwarmBook.this.judge(peer, shown);
             }
         };
     }
 
+    private Right judge(NodeId peer, ByteBuffer shown) {
+        try {
+            NodeId signer = Signed.parse(shown).signer();
+            Optional<Right> right = administration.rightOf(Membership.verify(shown, signer, peer), signer);
+            if (right.isPresent() || signer.equals(owner()) || administration.hasKnown(peer) && roster().member(peer).isEmpty()) {
+                return right.orElseThrow(() -> new PeerRefusedException(
+                        ErrorCode.NOT_ALLOWED, "this machine was removed from the swarm. Ask its owner for a new invitation."));
+            }
+        } catch (MalformedException foreign) {
+            LOG.debug("{} shows no membership: {}", peer.toShortHex(), foreign.getMessage());
+        }
+        throw new PeerRefusedException(ErrorCode.NOT_ALLOWED, "the membership is not of this swarm: it has another owner.");
+    }
+
     Frame.RosterNews news() {
-        return new Frame.RosterNews(file.roster().toBytes(), clock.instant().getEpochSecond());
+        return news(administration.records());
+    }
+
+    private Frame.RosterNews news(SwarmRecords records) {
+        return new Frame.RosterNews(records.toBytes(), clock.instant().getEpochSecond());
     }
 
     /**
-     * Takes up a peer's roster if it is newer. The owner unites it with its own if it has a history that the own one lacks.
+     * Takes up what is new in a peer's records. The owner unites their roster with its own if it has a history that the own one lacks.
      *
      * @param from the peer's right; only coordinators tell the time
-     * @throws MalformedException if the owner did not sign it
+     * @throws MalformedException if they are not of this swarm
      */
     synchronized void consider(Frame.RosterNews news, Right from) throws IOException {
         if (!isOwner() && from == Right.COORDINATE) {
             clock.follow(news.epochSeconds());
         }
-        Signed signed = Signed.parse(news.signed());
-        if (signed.content().equals(file.roster().content())) {
-            return;
-        }
-        Roster other = Roster.open(signed, owner());
-        if (!isOwner() && other.supersedes(roster)) {
-            replace(signed, other, file.ledger());
-        } else if (isOwner() && !roster.supersedes(other)) {
+        SwarmRecords told = SwarmRecords.parse(news.signed());
+        Roster own = administration.signedRoster();
+        Administration next = administration.merge(told);
+        if (isOwner() && !told.roster().content().equals(administration.records().roster().content())
+                && Roster.open(told.roster(), owner()) instanceof Roster other && !own.supersedes(other)) {
             LOG.warn(
                     "the owner's key has signed a roster that this machine does not know: the store was restored from a backup, or a copy of it runs elsewhere. The rosters are united; stop any second copy");
-            decide(roster.merge(other), file.ledger());
+            next = next.withRoster(own.merge(other).sign(key()));
+        }
+        if (!next.equals(administration)) {
+            Ledger ledger = ledger();
+            for (Member member : roster().members()) {
+                ledger = next.roster().member(member.id()).isPresent() ? ledger : ledger.withdrawUsedBy(member.id());
+            }
+            replace(next, ledger, isOwner() && !next.signedRoster().equals(own));
         }
     }
 
-    Identity ownerKey() {
-        if (!machine().equals(owner())) {
-            throw new IllegalStateException(
-                    isOwner()
-                            ? "an earlier Shoal has made this swarm. Start it once with this one: shoal up"
-                            : "this machine does not own the swarm");
+    /**
+     * Answers a machine whose hello is refused. It may have been admitted by an administrator that this one has not heard of, which its
+     * records prove. Or it has been removed, which it is shown; then nothing is taken from it.
+     */
+    synchronized Optional<Frame.RosterNews> considerGuest(Frame.RosterNews news, NodeId guest) throws IOException {
+        SwarmRecords told = SwarmRecords.parse(news.signed());
+        Administration both = administration.merge(told);
+        if (both.hasActs() && both.roster().member(guest).isPresent()) {
+            consider(news, Right.GUEST);
+            return Optional.of(news());
+        }
+        return administration.hasActs() && both.hasKnown(guest) ? Optional.of(news(new SwarmRecords(told.roster(), administration.proofsOfRemovals()))) : Optional.empty();
+    }
+
+    /** The key that this machine signs for the swarm with. */
+    Identity key() {
+        if (isOwner() && !machine().equals(owner())) {
+            throw new IllegalStateException("an earlier Shoal has made this swarm. Start it once with this one: shoal up");
         }
         return machine;
     }
@@ -288,28 +341,28 @@ public final class SwarmBook {
         return file.ledger();
     }
 
-    /** Signs and keeps what the owner has decided. */
-    synchronized void decide(Roster next, Ledger ledger) throws IOException {
-        replace(next.equals(roster) ? file.roster() : next.sign(ownerKey()), next, ledger);
+    /** Keeps what this machine has decided. */
+    synchronized void decide(Administration next, Ledger ledger) throws IOException {
+        replace(next, ledger, true);
     }
 
-    private void replace(Signed signed, Roster next, Ledger ledger) throws IOException {
+    private void replace(Administration next, Ledger ledger, boolean isOwn) throws IOException {
         if (ended) {
             return;
         }
-        var changed = new SwarmFile(owner(), file.membership(), signed, ledger);
+        var changed = new SwarmFile(owner(), file.membership(), next.records(), ledger);
         try {
             changed.write(store);
         } catch (IOException full) {
-            if (isOwner()) {
+            if (isOwn) {
                 throw full;
             }
             // A removal must take effect here too. After a restart, other members tell the roster again.
             LOG.warn("the swarm's new roster holds, but was not saved: {}", full.getMessage());
         }
         file = changed;
-        boolean isNews = !next.equals(roster);
-        roster = next;
+        boolean isNews = !next.equals(administration);
+        administration = next;
         if (isNews) {
             listeners.forEach(Runnable::run);
         }

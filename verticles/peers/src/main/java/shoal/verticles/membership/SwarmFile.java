@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.member.SwarmRecords;
+import shoal.codec.member.Act;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -25,10 +27,12 @@ import tools.jackson.databind.node.ObjectNode;
  * What a store remembers of its swarm, in {@code swarm.json}. It holds signed records and hashes of tickets, and nothing that lets
  * any machine in without the keys beside it.
  *
- * @param ledger empty but on the owner's machine
+ * @param ledger the invitations that this machine has given out
  */
-record SwarmFile(NodeId owner, Signed membership, Signed roster, Ledger ledger) {
-    private static final int FORMAT = 1;
+record SwarmFile(NodeId owner, Signed membership, SwarmRecords records, Ledger ledger) {
+    /** A swarm without administrators keeps format 1, which earlier versions can open. */
+    private static final int FORMAT = 2;
+
     private static final long MAX_BYTES = 32 << 20;
 
     static Path in(Path store) {
@@ -60,8 +64,9 @@ record SwarmFile(NodeId owner, Signed membership, Signed roster, Ledger ledger) 
                         usedBy,
                         entry.path("withdrawn").asBoolean(false)));
             }
+            List<Act> acts = json.path("acts").valueStream().map(act -> Act.unchecked(signed(act))).toList();
             return new SwarmFile(
-                    owner, signed(json.path("membership")), signed(json.path("roster")), new Ledger(entries));
+                    owner, signed(json.path("membership")), new SwarmRecords(signed(json.path("roster")), acts), new Ledger(entries));
         } catch (JacksonException | IllegalArgumentException damaged) {
             throw new MalformedException("it is not the JSON that Shoal wrote", damaged);
         }
@@ -71,10 +76,11 @@ record SwarmFile(NodeId owner, Signed membership, Signed roster, Ledger ledger) 
     void write(Path store) throws IOException {
         ObjectNode json = JsonMapper.shared()
                 .createObjectNode()
-                .put("format", FORMAT)
+                .put("format", records.acts().isEmpty() ? 1 : FORMAT)
                 .put("owner", owner.toHex())
                 .put("membership", text(membership))
-                .put("roster", text(roster));
+                .put("roster", text(records.roster()));
+        records.acts().forEach(act -> json.withArrayProperty("acts").add(text(act.signed())));
         ArrayNode invitations = json.putArray("invitations");
         for (Ledger.Entry entry : ledger.entries()) {
             ArrayNode usedBy = invitations

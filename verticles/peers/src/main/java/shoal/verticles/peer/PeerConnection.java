@@ -100,4 +100,9 @@ public interface PeerConnection {
 
     /** Closes the connection and all its streams. */
     Future<Void> close();
+
+    /** What it calls its program, such as {@code shoal 0.4.0}; empty for this process. */
+    default String software() {
+        return "";
+    }
 }

@@ -158,7 +158,7 @@ final class Greeting {
                         welcome.cluster(),
                         reachable(welcome.endpoints(), id, connection, target.host()),
                         welcome.secretProof(),
-                        welcome.introduction());
+                        welcome.introduction(), welcome.software());
                 Gate.Pass pass;
                 try {
                     pass = gate.judge(id, said, remote(connection), guest);
@@ -252,7 +252,7 @@ final class Greeting {
                 hello.cluster(),
                 reachable(hello.endpoints(), id, connection, remote.host()),
                 hello.secretProof(),
-                hello.introduction());
+                hello.introduction(), hello.software());
         Gate.Pass pass = gate.judge(id, said, remote, guest);
         if (!guest
                 && !hello.cluster().isEmpty()
@@ -330,7 +330,8 @@ final class Greeting {
                 Feature.TRACES,
                 Feature.TAKEOVER,
                 Feature.PROGRESS,
-                Feature.URGENCY);
+                Feature.URGENCY,
+                Feature.ADMINISTRATORS);
         if (settings.admission() instanceof Admission admission) {
             features.addAll(admission.features());
         }

@@ -51,7 +51,7 @@ final class QuicPeer implements PeerConnection {
     private @Nullable QuicStream control;
 
     /** What a hello and a welcome both say. */
-    record Said(Role role, String cluster, List<Endpoint> endpoints, Hash256 secretProof, Introduction introduction) {}
+    record Said(Role role, String cluster, List<Endpoint> endpoints, Hash256 secretProof, Introduction introduction, String software) {}
 
     QuicPeer(
             QuicEndpoint endpoint,
@@ -264,5 +264,10 @@ final class QuicPeer implements PeerConnection {
         InetSocketAddress at = Ip.literal(remote());
         boolean hidden = at != null && Ip.isAlias(at);
         return role().text() + " " + id.toShortHex() + (hidden ? " (" + way + ")" : " at " + remote());
+    }
+
+    @Override
+    public String software() {
+        return said().software();
     }
 }

@@ -82,8 +82,8 @@ final class MembershipTest {
     }
 
     private Machine startOwner(SwarmBook book) throws IOException {
-        Machine started = start(book, book.ownerKey());
-        new SwarmOwner(book).amend(charter -> charter.withAddresses(started.peers.advertised()));
+        Machine started = start(book, book.key());
+        new Administrator(book).amend(charter -> charter.withAddresses(started.peers.advertised()));
         return started;
     }
 
@@ -116,7 +116,7 @@ final class MembershipTest {
         Path store = directory.resolve(name);
         QuicEndpoint guest = open(SwarmBook.machineKey(store), null);
         var wish = new Frame.Redeem(
-                new SwarmOwner(owner.book).invite(right, BOUND, 1, true).ticket(), name, 0, false, List.of());
+                new Administrator(owner.book).invite(right, BOUND, 1, true).ticket(), name, 0, false, List.of());
         Frame answer = guest.connectAsGuest(owner.peers.bound())
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
@@ -169,7 +169,7 @@ final class MembershipTest {
         admit("cellar", Right.COMPUTE);
         admit("porch", Right.COMPUTE);
         attic.ask(owner, StreamKind.MEMBERS, attic.book.news());
-        new SwarmOwner(owner.book).remove("porch");
+        new Administrator(owner.book).remove("porch");
         attic.await(book -> !book.roster().removed().isEmpty());
         owner.peers.close().await();
 
@@ -189,7 +189,7 @@ final class MembershipTest {
     @Test
     void aMemberThatWasOffLearnsOfItsRemoval() throws Exception {
         admit("attic", Right.ASK);
-        new SwarmOwner(owner.book).remove("attic");
+        new Administrator(owner.book).remove("attic");
         start("attic").await(book -> book.right() == Right.GUEST);
         assertEquals(Optional.empty(), SwarmBook.open(directory.resolve("attic")));
     }
@@ -197,7 +197,7 @@ final class MembershipTest {
     @Test
     void aGuestGetsNoRosterAndLittleMemory() throws Exception {
         SwarmBook foreign = SwarmBook.found(directory.resolve("foreign"), CHARTER, "kitchen");
-        PeerConnection guest = start(foreign, foreign.ownerKey())
+        PeerConnection guest = start(foreign, foreign.key())
                 .peers
                 .connectAsGuest(owner.peers.bound())
                 .await();
@@ -232,7 +232,7 @@ final class MembershipTest {
         admit("attic", Right.ASK);
         Path file = SwarmFile.in(directory.resolve("owner"));
         byte[] backup = Files.readAllBytes(file);
-        new SwarmOwner(owner.book).remove("attic");
+        new Administrator(owner.book).remove("attic");
         Machine cellar = join("cellar", Right.ASK);
         owner.peers.close().await();
         Files.write(file, backup);
@@ -256,7 +256,7 @@ final class MembershipTest {
     void theStoreHoldsNoTicketAndSaysWhenItIsDamaged() throws IOException {
         Path store = directory.resolve("owner");
         byte[] ticket = Frame.copy(
-                new SwarmOwner(owner.book).invite(Right.ASK, BOUND, 1, true).ticket());
+                new Administrator(owner.book).invite(Right.ASK, BOUND, 1, true).ticket());
         byte[] kept = Frame.copy(
                 SwarmFile.read(store).ledger().entries().getFirst().signed().toBytes());
         assertFalse(HexFormat.of().formatHex(kept).contains(HexFormat.of().formatHex(ticket)));

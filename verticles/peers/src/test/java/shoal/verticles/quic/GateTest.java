@@ -144,7 +144,7 @@ final class GateTest {
         var gate =
                 new Gate(Identity.create().nodeId(), settings("ann", Role.NODE, null, QuicEndpoint.PROTOCOL, MEMBERS));
         var said = new QuicPeer.Said(
-                Role.NODE, "", List.of(), Hash256.ZERO, new Introduction(List.of(), MEMBERS.membership()));
+                Role.NODE, "", List.of(), Hash256.ZERO, new Introduction(List.of(), MEMBERS.membership()), "");
         assertEquals(
                 new Gate.Pass(Right.ASK, true, false),
                 gate.judge(Identity.create().nodeId(), said, LOOPBACK, false));
@@ -171,7 +171,7 @@ final class GateTest {
     }
 
     private static QuicPeer.Said showing(Hash256 proof) {
-        return new QuicPeer.Said(Role.NODE, "", List.of(), proof, Introduction.NONE);
+        return new QuicPeer.Said(Role.NODE, "", List.of(), proof, Introduction.NONE, "");
     }
 
     @Test

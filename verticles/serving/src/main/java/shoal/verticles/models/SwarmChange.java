@@ -80,9 +80,14 @@ public record SwarmChange(Path store) {
             return false;
         }
         boolean hasMoved = (isNoted || isNew) && withdraw();
-        Files.createDirectories(store.resolve("models"));
-        AtomicFile.write(last, owner.toHex(), AtomicFile.Option.DURABLE);
+        carryOver(owner);
         return hasMoved;
+    }
+
+    /** Notes that the store's files are this owner's now, as they are for a swarm's successor. */
+    public void carryOver(NodeId owner) throws IOException {
+        Files.createDirectories(store.resolve("models"));
+        AtomicFile.write(note("owner"), owner.toHex(), AtomicFile.Option.DURABLE);
     }
 
     private boolean withdraw() throws IOException {

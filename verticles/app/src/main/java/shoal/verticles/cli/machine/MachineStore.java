@@ -41,6 +41,7 @@ public record MachineStore(Path path, SwarmBook book) {
             }
         }
         places.add(root(named).resolve(OWNER)); // A machine that was alone keeps its folder when it joins.
+        places.add(root(named).resolve(MEMBER)); // So does a member that founds a successor.
         places.add(root(named));
         var found = new ArrayList<MachineStore>();
         for (Path place : places) {

@@ -1,5 +1,8 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.swarm.Orders;
+import shoal.codec.member.Administration;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -35,7 +38,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** Shows and changes the settings that {@code up} and {@code join} start with. */
 @Command(
         name = "config",
-        description = "Show or change this machine's settings, and as its owner the swarm's.",
+        description = "Show or change this machine's settings, and as an administrator the swarm's.",
         mixinStandardHelpOptions = true,
         customSynopsis = {
             "shoal config [list] [--all]",
@@ -142,9 +145,9 @@ public final class ConfigCommand implements Callable<Integer> {
         return defaults.keys().stream().filter(key -> SettingScope.of(key) != SettingScope.DERIVED);
     }
 
-    /** The swarm's keys, if another machine owns it. */
+    /** The swarm's keys, if another machine may have set them. */
     private Map<String, String> ofOwner() {
-        return machine == null || machine.book().isOwner()
+        return machine == null || machine.book().isOwner() && !machine.book().administration().hasActs()
                 ? Map.of()
                 : machine.book().roster().charter().settings();
     }
@@ -222,23 +225,36 @@ public final class ConfigCommand implements Callable<Integer> {
     }
 
     private void change(SavedSettings saved, String key, @Nullable JsonNode value) throws IOException {
+        boolean isOfSwarm = SettingScope.of(key) == SettingScope.SWARM;
+        MachineStore signer = machine != null && isOfSwarm && machine.book().isAdministrator() && machine.book().administration().hasActs()
+                && Administration.mayShare(machine.book().roster().charter(), key) ? machine : null;
+        boolean isMember = machine != null && !machine.book().isOwner();
         if (value != null) {
-            if (machine != null && !machine.book().isOwner() && SettingScope.of(key) == SettingScope.SWARM) {
-                throw new ProfileException(key + " holds for the whole swarm. Set it on "
-                        + machine.book().roster().owner().name() + ", which owns it.");
+            if (machine != null && isMember && isOfSwarm && signer == null) {
+                throw new ProfileException(key + " holds for the whole swarm. Set it on " + machine.book().roster().owner().name()
+                        + (machine.book().administration().hasOwner() ? ", which owns it." : ", which administers it."));
             }
             check(reader -> reader.option("config set", key, value));
         }
-        SavedSettings changed = saved.with(key, value);
+        SavedSettings changed = saved.with(key, isMember && isOfSwarm ? null : value);
+        if (signer != null) {
+            sign(signer, key, value == null ? defaults.value(key) : value);
+        }
         changed.write();
         if (json) {
             System.out.println(JsonMapper.shared().createObjectNode().set(key, value(changed, key)));
             return;
         }
         System.out.println(key + " is " + shown(key, value(changed, key)) + ".");
-        if (machine != null && machine.isRunning() && !changed.equals(saved)) {
+        if (signer == null && machine != null && machine.isRunning() && !changed.equals(saved)) {
             System.out.println(
                     "It holds from the next start: shoal down, then shoal " + machine.command() + " --background");
         }
+    }
+
+    /** The swarm's models load anew with it, on every machine that hears of it. */
+    private void sign(MachineStore signer, String key, JsonNode value) throws IOException {
+        signer.give(Orders.order("configure").put("key", key).set("value", value));
+        machine = new MachineStore(signer.path(), SwarmBook.open(signer.path()).orElseThrow());
     }
 }

@@ -26,7 +26,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.membership.Administrator;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -156,7 +156,7 @@ public final class InviteCommand implements Callable<Integer> {
 
     private void list(SwarmBook book) {
         long now = book.clock().instant().getEpochSecond();
-        ArrayNode all = InvitationText.list(new SwarmOwner(book).ledger(), book.roster(), now);
+        ArrayNode all = InvitationText.list(new Administrator(book).ledger(), book.roster(), now);
         System.out.println(json ? all.toString() : InvitationText.table(all, now));
     }
 
@@ -175,7 +175,7 @@ public final class InviteCommand implements Callable<Integer> {
                 if (lock == null) {
                     throw new IOException("this machine's swarm is still starting. Try again in a moment.");
                 }
-                new SwarmOwner(SwarmBook.open(found.path()).orElseThrow()).withdraw(tickets);
+                new Administrator(SwarmBook.open(found.path()).orElseThrow()).withdraw(tickets);
             }
         }
         List<String> ids = meant.stream().map(entry -> entry.invitation().id()).toList();
@@ -198,7 +198,7 @@ public final class InviteCommand implements Callable<Integer> {
     }
 
     private static List<Ledger.Entry> meant(SwarmBook book, String typed) {
-        List<Ledger.Entry> all = new SwarmOwner(book).ledger().entries();
+        List<Ledger.Entry> all = new Administrator(book).ledger().entries();
         if (typed.equalsIgnoreCase("all")) {
             long now = book.clock().instant().getEpochSecond();
             return all.stream()

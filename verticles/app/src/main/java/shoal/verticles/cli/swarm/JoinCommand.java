@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.verticles.cli.common.TerminalSize;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -111,6 +112,9 @@ public final class JoinCommand implements Callable<Integer> {
                     "This machine also owns \"" + own.swarmName() + "\". Commands go to that swarm while it runs,"
                             + " and to the joined one with --store " + machineOptions.folder(MachineStore.MEMBER));
         }
+        if (code != null && machineOptions.membership() instanceof MachineStore member && isOfFellow(code, member.book())) {
+            DownCommand.end(member); // That member may have founded a successor.
+        }
         MachineSettings settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
         if (Orders.isRunning(settings.store())) {
             throw new ProfileException("another shoal join or shoal up uses " + settings.store()
@@ -163,18 +167,27 @@ public final class JoinCommand implements Callable<Integer> {
         if (given == null) {
             return before;
         }
-        if (!given.isOf(before.owner())) {
+        if (!given.isOf(before.owner()) && !isOfFellow(given, before)) {
             throw new ProfileException(
                     "this machine is a member of \"" + name
                             + "\", and the invitation is from another owner. Leave that swarm first (shoal leave), or pass --store DIR.");
         }
         try { // The code may be for another right, or for a machine that was removed while it was off.
-            return Redemption.redeem(given, !noStandby, settings);
+            SwarmBook book = Redemption.redeem(given, !noStandby, settings);
+            if (!book.owner().equals(before.owner()) && given.isOf(book.owner())) {
+                new SwarmChange(settings.store()).carryOver(book.owner());
+                System.out.println(TerminalSize.now().wrap("\"" + name + "\" goes on under " + book.roster().owner().name() + ". This machine follows, and keeps its files."));
+            }
+            return book;
         } catch (IOException notAgain) {
             System.out.println(
                     "This machine is a member already and goes on as it was, although " + ErrorLine.of(notAgain));
             return before;
         }
+    }
+
+    private static boolean isOfFellow(InvitationCode code, SwarmBook book) {
+        return !code.isOf(book.owner()) && book.roster().members().stream().anyMatch(member -> code.isOf(member.id()));
     }
 
     private InvitationCode ask(MachineSettings settings) throws IOException {
@@ -219,7 +232,7 @@ public final class JoinCommand implements Callable<Integer> {
                 console.begin(page);
                 machine.hasToldItsStart();
                 if (!machine.run()) {
-                    throw new IOException("the owner of \"" + name
+                    throw new IOException((book.administration().hasActs() ? "an administrator" : "the owner") + " of \"" + name
                             + "\" has removed this machine. It can join again with a new invitation.");
                 }
                 console.say("left \"" + name + "\"");

@@ -25,7 +25,7 @@ public final class LeaveCommand implements Callable<Integer> {
         String name = found.book().roster().charter().name();
         if (found.book().isOwner()) {
             throw new IOException("this machine owns \"" + name
-                    + "\" and cannot leave it. shoal down stops it; to end the swarm, remove its members and delete "
+                    + "\" and cannot leave it, though another administrator can remove it. shoal down stops it; to end the swarm, remove its members and delete "
                     + found.path() + ".");
         }
         boolean told = found.isRunning()

@@ -186,10 +186,12 @@ final class MachineOptions {
 
     /** The swarm that this machine owns, unless it is a member of another already. */
     @Nullable MachineStore ownSwarm() throws IOException {
-        boolean isMember = MachineStore.find(store, MachineStore.MEMBER)
-                .filter(found -> !found.book().isOwner())
-                .isPresent();
-        return isMember ? null : MachineStore.find(store, MachineStore.OWNER).orElse(null);
+        return membership() != null ? null : MachineStore.find(store, MachineStore.OWNER).orElse(null);
+    }
+
+    /** The swarm that this machine has joined. */
+    @Nullable MachineStore membership() throws IOException {
+        return MachineStore.find(store, MachineStore.MEMBER).filter(found -> !found.book().isOwner()).orElse(null);
     }
 
     void useStore(Path folder) {

@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.verticles.cli.common.Version;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
@@ -25,8 +26,8 @@ public final class MembersCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         MachineStore found = store.find();
-        JsonNode status = found.isRunning() ? found.give(Orders.order("status")) : SwarmView.roster(found.book());
-        System.out.println(json ? status.path("members") : StatusText.members(status));
+        JsonNode status = found.isRunning() ? found.give(Orders.order("status")) : SwarmView.roster(found.book(), "shoal " + Version.number());
+        System.out.println(json ? status.path("members") : StatusText.members(status) + StatusText.upgrades(status));
         return CommandLine.ExitCode.OK;
     }
 }

@@ -22,7 +22,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.membership.Administrator;
 import shoal.verticles.peer.Reach;
 import shoal.verticles.swarm.ArrivingFile;
 import shoal.verticles.swarm.OwnerMachine;
@@ -102,7 +102,7 @@ final class OwnerConsole {
                 "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
         if (invites) {
             InvitationText.printFirst(
-                    new SwarmOwner(book)
+                    new Administrator(book)
                             .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
                             .text(),
                     book.roster().charter());

@@ -1,5 +1,7 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.cli.machine.MachineStore;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
@@ -27,9 +29,13 @@ public final class RemoveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        JsonNode answer = store.find().give(Orders.order("remove").put("member", member));
+        MachineStore machine = store.find();
+        JsonNode answer = machine.give(Orders.order("remove").put("member", member));
         System.out.println(
                 answer.path("name").asString() + " is removed, and the invitation that it used is withdrawn.");
+        if (machine.book().roster().charter().isPrivate() && SwarmBook.open(machine.path()).filter(book -> !book.administration().hasOwner()).isPresent()) {
+            System.out.println("A private swarm answers only through its owner. To go on: shoal up --successor");
+        }
         return CommandLine.ExitCode.OK;
     }
 }

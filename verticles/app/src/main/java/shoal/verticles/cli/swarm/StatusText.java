@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.verticles.cli.common.TerminalSize;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -199,7 +200,7 @@ final class StatusText {
     }
 
     static String members(JsonNode status) {
-        var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE")));
+        var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE", "VERSION")));
         List<String> coordinating = status.path("models")
                 .valueStream()
                 .map(model -> model.at("/coordinator/name").asString(""))
@@ -212,10 +213,19 @@ final class StatusText {
             rows.add(List.of(
                     name(member),
                     member.path("id").asString().substring(0, 8),
-                    role.equals("standby") && coordinating.contains(name(member)) ? "coordinator" : role,
-                    state));
+                    (role.equals("standby") && coordinating.contains(name(member)) ? "coordinator" : role)
+                            + (member.path("administrator").asBoolean(false) && !role.equals("owner") ? ", admin" : ""),
+                    state,
+                    member.path("version").asString("").isEmpty() ? "unknown" : member.path("version").asString()));
         }
         return Columns.of(rows);
+    }
+
+    /** To follow the members; empty if all can follow administrators. */
+    static String upgrades(JsonNode status) {
+        String names = status.path("members").valueStream().filter(member -> member.path("must_upgrade").asBoolean(false)).map(StatusText::name).collect(Collectors.joining(", "));
+        return names.isEmpty() ? "" : "\n\n" + TerminalSize.now().wrap(ErrorLine.printable(
+                "Administrators (shoal admin) need Shoal 0.4 or later on every machine. Upgrade and start: " + names));
     }
 
     /** One row for each pair of machines: this machine's own links, and those that the nodes report. */

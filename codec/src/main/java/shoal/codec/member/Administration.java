@@ -1,0 +1,247 @@
+package shoal.codec.member;
+
+import java.util.stream.Stream;
+import java.util.Set;
+import shoal.codec.wire.Right;
+import java.util.Optional;
+import java.util.Objects;
+import shoal.codec.base.NodeId;
+import java.util.Map;
+import shoal.codec.base.MalformedException;
+import java.util.List;
+import java.util.HashSet;
+import java.util.HashMap;
+import shoal.codec.base.Hash256;
+import shoal.codec.wire.Frame;
+import java.util.Comparator;
+import java.util.stream.Collectors;
+/**
+ * Who belongs to a swarm and who may change that, as follows from its {@link SwarmRecords}. Machines that have the same records come to the
+ * same result, in whatever order those came and whatever their clocks say. docs/use/ADMINISTRATORS.md has the rules.
+ */
+public final class Administration {
+    private final NodeId founder;
+    private final Signed signedRoster;
+    private final Roster founders;
+    private final Map<Hash256, Act> acts;
+    private final Removals removals;
+
+    /** The appointment of each administrator by its serial, and zero for the owner. */
+    private final Map<Long, Hash256> offices = new HashMap<>();
+
+    private final Set<Long> dismissed = new HashSet<>();
+    private final Roster roster;
+
+    private Administration(NodeId founder, Signed signedRoster, Roster founders, Map<Hash256, Act> acts) {
+        this.founder = founder;
+        this.signedRoster = signedRoster;
+        this.founders = founders;
+        this.acts = acts;
+        removals = new Removals(swarm(), acts);
+        roster = apply(acts.values().stream().filter(removals::counts).sorted(Act.IN_ORDER).toList());
+    }
+
+    /** @throws MalformedException unless the founder has signed the roster, and each act's author the act */
+    public static Administration of(NodeId founder, SwarmRecords records) {
+        return new Administration(founder, records.roster(), Roster.open(records.roster(), founder), Map.of()).with(records.acts());
+    }
+
+    /** Takes up a roster that supersedes the own one, and all acts. @throws MalformedException as {@link #of} */
+    public Administration merge(SwarmRecords other) {
+        boolean isNewer = !other.roster().content().equals(signedRoster.content()) && Roster.open(other.roster(), founder).supersedes(founders);
+        return (isNewer ? withRoster(other.roster()) : this).with(other.acts());
+    }
+
+    public Administration withRoster(Signed next) {
+        return new Administration(founder, next, Roster.open(next, founder), acts);
+    }
+
+    /** Passes over those whose authority does not go back to the founder. */
+    private Administration with(List<Act> more) {
+        var all = new HashMap<>(acts);
+        for (Act act : more) {
+            if (!all.containsKey(act.id()) && isRooted(act, all)) {
+                if (!act.signed().isBy(act.author(), Signed.Purpose.ACT)) {
+                    throw new MalformedException("an act is not signed by its author");
+                }
+                all.put(act.id(), act);
+            }
+        }
+        if (all.size() == acts.size()) {
+            return this;
+        }
+        if (all.size() > Act.MAX_ACTS || new SwarmRecords(signedRoster, List.copyOf(all.values())).toBytes().remaining() > Frame.RosterNews.MAX_BYTES * 3 / 4) {
+            throw new MalformedException("the swarm's administrators have made all the changes that it can hold. Begin anew: shoal up --successor");
+        }
+        return new Administration(founder, signedRoster, founders, all);
+    }
+
+    private boolean isRooted(Act act, Map<Hash256, Act> known) {
+        long leastVersion = 0;
+        boolean hasAuthority = act.authority().equals(Hash256.ZERO) && act.author().equals(founder);
+        if (known.get(act.authority()) instanceof Act by && by.change() instanceof Act.Appoint office) {
+            hasAuthority = office.machine().equals(act.author()) && act.step() > by.step();
+            leastVersion = office.rosterVersion();
+        }
+        return hasAuthority && act.swarm() == swarm() && switch (act.change()) {
+            case Act.Appoint office -> office.serial() != swarm() && office.rosterVersion() >= leastVersion;
+            case Act.Remove(long serial, boolean stays, var _, Signed last) when serial == swarm() ->
+                !stays && last != null && Roster.open(last, founder) instanceof Roster then && then.owner().serial() == swarm() && then.version() >= leastVersion;
+            case Act.Remove _, Act.Admit _, Act.Configure _ -> true;
+        };
+    }
+
+    private long swarm() {
+        return founders.owner().serial();
+    }
+
+    private Roster apply(List<Act> counting) {
+        var removed = new HashSet<Long>();
+        Roster last = null;
+        for (Act act : counting) {
+            if (act.change() instanceof Act.Remove removal) {
+                dismissed.add(removal.serial());
+                if (!removal.staysMember()) {
+                    removed.add(removal.serial());
+                }
+                if (removal.serial() == swarm()) {
+                    Roster seen = Roster.open(Objects.requireNonNull(removal.roster()), founder);
+                    last = last == null || seen.version() < last.version() ? seen : last;
+                }
+            }
+        }
+        offices.put(swarm(), Hash256.ZERO);
+        for (Act act : counting) {
+            if (act.change() instanceof Act.Appoint office) {
+                offices.putIfAbsent(office.serial(), act.id());
+            }
+        }
+        offices.keySet().removeAll(dismissed);
+        // A roster treats its first member as the owner, so a removed one keeps that place until the end, under no key.
+        Roster now = last == null ? founders : last.withOwnerAt(new NodeId(Hash256.ZERO));
+        for (Act act : counting) {
+            now = switch (act.change()) {
+                case Act.Admit(Member member) -> admit(now, member, removed);
+                case Act.Configure setting -> configure(now, setting);
+                case Act.Appoint _, Act.Remove _ -> now;
+            };
+        }
+        removed.addAll(now.removed());
+        Stream<Member> left = now.members().stream().filter(member -> !removed.contains(member.serial()));
+        List<Member> members = (last == null ? left : left.sorted(Comparator.comparing(member -> !offices.containsKey(member.serial())))).toList();
+        return new Roster(founders.version() + counting.size(), last == null ? now.charter() : now.charter().withAddresses(List.of()),
+                members.isEmpty() ? List.of(now.owner()) : members, removed);
+    }
+
+    /** No admission replaces an administrator, or takes the serial of another member. */
+    private Roster admit(Roster now, Member member, Set<Long> removed) {
+        Roster room = now;
+        for (Member gone : now.members().stream().skip(1).filter(other -> removed.contains(other.serial())).toList()) {
+            room = room.without(gone);
+        }
+        if (removed.contains(member.serial()) || room.members().stream().anyMatch(other -> other.serial() == member.serial())) {
+            return room;
+        }
+        if (room.isFull() || member.id().equals(room.owner().id()) || room.member(member.id()).filter(before -> offices.containsKey(before.serial())).isPresent()) {
+            removed.add(member.serial()); // A membership that no roster lists could never be removed.
+            return room;
+        }
+        return room.with(new Member(member.serial(), member.id(), room.freeName(member.name(), member.id()), member.right(), member.canStandBy(), member.reachable(), member.addresses()));
+    }
+
+    private static Roster configure(Roster now, Act.Configure setting) {
+        try {
+            return mayShare(now.charter(), setting.key()) ? now.with(now.charter().withSetting(setting.key(), setting.json())) : now;
+        } catch (IllegalArgumentException tooMany) {
+            return now;
+        }
+    }
+
+    /** In a private swarm, the settings that could give text away stay with the owner. */
+    public static boolean mayShare(Charter charter, String key) {
+        return !charter.isPrivate() || !key.startsWith("audit.") && !key.startsWith("gatekeeper.");
+    }
+
+    public SwarmRecords records() {
+        return new SwarmRecords(signedRoster, List.copyOf(acts.values()));
+    }
+
+    /** Whether the owner has ever appointed an administrator. From then on it too admits and removes by acts. */
+    public boolean hasActs() {
+        return !acts.isEmpty();
+    }
+
+    /** The roster that holds. Without an owner it begins with the administrators. */
+    public Roster roster() {
+        return roster;
+    }
+
+    /** The roster as the founder has last signed it. */
+    public Roster signedRoster() {
+        return founders;
+    }
+
+    public boolean hasOwner() {
+        return offices.containsKey(swarm());
+    }
+
+    /** The owner is the first of them. */
+    public List<Member> administrators() {
+        return roster.members().stream().filter(member -> offices.containsKey(member.serial())).toList();
+    }
+
+    public boolean isAdministrator(NodeId machine) {
+        return administrators().stream().anyMatch(member -> member.id().equals(machine));
+    }
+
+    /** Whether an office of this membership has ended, which is for good. */
+    public boolean wasDismissed(Member member) {
+        return dismissed.contains(member.serial());
+    }
+
+    /** Whether the key was ever admitted by an act, or stands in the founder's roster. */
+    public boolean hasKnown(NodeId machine) {
+        return machine.equals(founder) || founders.member(machine).isPresent()
+                || acts.values().stream().anyMatch(act -> act.change() instanceof Act.Admit(Member member) && member.id().equals(machine));
+    }
+
+    /** Empty if it has ended. One that is newer than these records counts as it was signed, if its signer may admit. */
+    public Optional<Right> rightOf(Membership membership, NodeId signer) {
+        if (signer.equals(founder) && hasOwner()) {
+            return roster.rightOf(membership);
+        }
+        if (roster.member(membership.machine()).filter(member -> member.serial() == membership.serial()).isPresent()) {
+            return roster.rightOf(membership);
+        }
+        boolean isNew = roster.members().stream().noneMatch(member -> member.serial() == membership.serial());
+        return isNew && isAdministrator(signer) && membership.right() != Right.COORDINATE ? roster.rightOf(membership) : Optional.empty();
+    }
+
+    /** What shows a removed machine that it is, and tells it of no later member or setting. */
+    public List<Act> proofsOfRemovals() {
+        return acts.values().stream().filter(act -> act.change() instanceof Act.Remove || act.change() instanceof Act.Appoint).toList();
+    }
+
+    public Act.Appoint appointment(Member member) {
+        return new Act.Appoint(member.serial(), member.id(), founders.version());
+    }
+
+    /** It leaves what the member is known to have done so far. */
+    public Act.Remove removal(Member member, boolean staysMember) {
+        Set<Hash256> seen = acts.values().stream().filter(act -> removals.serialOfAuthor(act) == member.serial()).map(Act::id).collect(Collectors.toSet());
+        return new Act.Remove(member.serial(), staysMember, seen, member.serial() == swarm() ? signedRoster : null);
+    }
+
+    /** @throws IllegalStateException if that key is no administrator's */
+    public Administration act(Act.Change change, Signer key) {
+        Hash256 authority = roster.member(NodeId.ofPublicKey(key.publicKey()))
+                .map(member -> offices.get(member.serial()))
+                .orElseThrow(() -> new IllegalStateException("this machine is no administrator"));
+        // Only what it has to follow counts beyond their number, so that no act can claim the last step for all.
+        long step = 1 + acts.values().stream()
+                .filter(act -> act.id().equals(authority) || act.change() instanceof Act.Configure earlier && change instanceof Act.Configure next && earlier.key().equals(next.key()))
+                .mapToLong(Act::step)
+                .reduce(acts.size(), Math::max);
+        return with(List.of(Act.sign(swarm(), authority, step, change, key)));
+    }
+}

@@ -1,0 +1,36 @@
+package shoal.codec.member;
+
+import java.util.TreeSet;
+import java.util.List;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.ByteCursor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+/**
+ * All that has been signed about a swarm's members: the owner's newest roster, and the administrators' acts. Every member passes both on.
+ * Older versions read the roster, and do not look behind it.
+ */
+public record SwarmRecords(Signed roster, List<Act> acts) {
+    public SwarmRecords {
+        var distinct = new TreeSet<>(Act.IN_ORDER);
+        distinct.addAll(acts);
+        acts = List.copyOf(distinct);
+    }
+
+    public ByteBuffer toBytes() {
+        var out = new ByteWriter().putBytes(roster.toBytes());
+        acts.forEach(act -> out.putBytes(act.signed().toBytes()));
+        return ByteBuffer.wrap(out.toBytes());
+    }
+
+    /** Checks the form only. @throws MalformedException if they are none */
+    public static SwarmRecords parse(ByteBuffer bytes) {
+        var in = new ByteCursor(bytes);
+        Signed roster = Signed.read(in);
+        var acts = new ArrayList<Act>();
+        while (in.remaining() > 0) {
+            acts.add(Act.unchecked(Signed.read(in)));
+        }
+        return new SwarmRecords(roster, acts);
+    }
+}

@@ -1,0 +1,64 @@
+package shoal.verticles.membership;
+
+import java.util.TreeMap;
+import shoal.verticles.peer.PeerConnection;
+import java.nio.file.Path;
+import shoal.codec.base.NodeId;
+import java.util.Map;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
+import java.util.List;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.core.JacksonException;
+import java.io.IOException;
+import java.nio.file.Files;
+import shoal.codec.wire.Feature;
+import java.util.concurrent.ConcurrentHashMap;
+import shoal.codec.base.Bounds;
+import shoal.verticles.disk.AtomicFile;
+/** The release that each member ran when this machine last met it. Reading never blocks, and any thread may. */
+public final class MemberVersions {
+    private static final Logger LOG = LoggerFactory.getLogger(MemberVersions.class);
+
+    /** These call themselves 0.1.0, so they are known by what they can do. */
+    private static final String SECOND = "0.2";
+
+    private static final String THIRD = "0.3";
+    private static final int MAX_CHARACTERS = 20;
+
+    private final Path file;
+    private final Map<String, String> byMachine = new ConcurrentHashMap<>();
+
+    MemberVersions(Path store) {
+        file = store.resolve("versions.json");
+        try {
+            JsonMapper.shared().readTree(Files.readAllBytes(file)).forEachEntry((id, version) -> byMachine.put(id, version.asString("")));
+        } catch (IOException | JacksonException none) {
+            LOG.debug("no member's version is known yet: {}", none.toString());
+        }
+    }
+
+    /** Empty if it has not been met since this machine was upgraded. */
+    public String of(NodeId machine) {
+        return byMachine.getOrDefault(machine.toHex(), "");
+    }
+
+    /** Whether it is known to follow administrators. */
+    public boolean isCurrent(NodeId machine) {
+        return !List.of("", SECOND, THIRD).contains(of(machine));
+    }
+
+    /** It blocks if the version is news. */
+    synchronized void note(PeerConnection member) {
+        String version = member.has(Feature.ADMINISTRATORS)
+                ? Bounds.abridge(member.software().replaceFirst("^shoal ", ""), MAX_CHARACTERS)
+                : member.has(Feature.TAKEOVER) ? THIRD : SECOND;
+        if (!version.equals(byMachine.put(member.id().toHex(), version))) {
+            try {
+                AtomicFile.write(file, JsonMapper.shared().writeValueAsString(new TreeMap<>(byMachine)));
+            } catch (IOException full) {
+                LOG.debug("the members' versions were not saved: {}", full.getMessage());
+            }
+        }
+    }
+}
