@@ -73,6 +73,8 @@ class HouseTest {
             "verticles.wake",
             "verticles.link",
             "verticles.audit",
+            "verticles.models",
+            "verticles.picture",
             "verticles.api");
 
     /** Each may use those before it. */
@@ -146,12 +148,37 @@ class HouseTest {
         may("codec.dht", "codec.base", "codec.wire");
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
-        may("codec.residency", "codec.base", "codec.wire");
-        may("verticles.api", "verticles.membership");
+        may("codec.residency", "codec.base", "codec.command", "codec.member", "codec.models", "codec.wire");
+        may("codec.models", "codec.gguf", "codec.member");
+        may("codec.serving.world", "codec.member", "codec.swarm");
+        may("verticles.picture", "verticles.client");
+        may("verticles.api.routing", "codec.command", "verticles.client");
+        may("verticles.swarm", "verticles.inferencestage");
+        // These read the picture of the swarm, or a part of it.
+        for (String reader : List.of(
+                "api",
+                "api.anthropic",
+                "api.embeddings",
+                "api.generation",
+                "api.llamacpp",
+                "api.ollama",
+                "api.openai",
+                "api.page",
+                "api.routing",
+                "bus",
+                "client",
+                "coordinator",
+                "launcher",
+                "membership",
+                "models",
+                "picture")) {
+            may("verticles." + reader, "codec.models", "codec.residency");
+        }
+        List.of("codec.serving", "codec.serving.world")
+                .forEach(reader -> may(reader, "codec.models", "codec.residency"));
         may("verticles.membership", "codec.gguf");
         may("verticles.cli", "verticles.cli.machine");
-        may("verticles.api.routing", "verticles.membership");
-        may("verticles.api.ollama", "verticles.membership", "verticles.config");
+        may("verticles.api.ollama", "verticles.config");
         may("verticles.launcher", "verticles.coordinator.model");
         may("verticles.swarm", "verticles.coordinator.model", "codec.command");
         may("verticles.cli.files", "verticles.cli.machine", "verticles.membership", "codec.models");
@@ -200,7 +227,6 @@ class HouseTest {
                 "verticles.coordinator.model",
                 "verticles.disk",
                 "verticles.hub",
-                "verticles.inferencestage",
                 "verticles.membership",
                 "verticles.parts",
                 "verticles.peer",

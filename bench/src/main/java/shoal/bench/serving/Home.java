@@ -78,7 +78,7 @@ final class Home {
         if (rests) {
             try (var pings = new Pings(house)) {
                 rates("at rest");
-                pinged("answers and KV replicas", idleMillis, pings.end());
+                pinged("answers and KV backups", idleMillis, pings.end());
             }
         }
         if (kills) {

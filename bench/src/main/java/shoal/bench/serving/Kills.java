@@ -35,7 +35,7 @@ final class Kills {
     }
 
     /**
-     * One swarm, and one kill after another; whenever a stage has no replica left, new nodes are started.
+     * One swarm, and one kill after another; whenever a stage has no spare left, new nodes are started.
      *
      * @param ready whether the nodes that take over hold the layers already; else they must fetch them first
      */

@@ -113,7 +113,9 @@ public final class GgufReader {
         if (fileSize < 4 || (bytes.byteSize() >= 4 && bytes.get(INT, 0) != MAGIC)) {
             ForeignFile other = ForeignFile.of(bytes);
             throw new MalformedException("this is not a GGUF file: it "
-                    + (other == null ? "does not begin with the letters GGUF" : "is " + other.explanation()));
+                    + (other == null
+                            ? "does not begin with the letters GGUF. Check the name, or download it again"
+                            : "is " + other.explanation()));
         }
         position = 4;
         need("version", 4);

@@ -1,17 +1,18 @@
 package shoal.codec.member;
 
-import shoal.codec.base.Varint;
-import java.util.Set;
-import java.util.Optional;
-import org.jspecify.annotations.Nullable;
-import shoal.codec.base.NodeId;
-import shoal.codec.base.MalformedException;
-import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
-import java.util.Comparator;
-import shoal.codec.base.ByteWriter;
-import shoal.codec.base.ByteCursor;
 import java.nio.ByteBuffer;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.base.Varint;
+import shoal.codec.wire.Frame;
+
 /**
  * One signed decision of a swarm's administrator. {@link Administration} says which of them count.
  *
@@ -36,7 +37,11 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
      * @param seen the acts of the removed machine that its remover knew. No other one counts
      * @param roster for the owner, likewise the last one that it has signed
      */
-    public record Remove(long serial, boolean staysMember, Set<Hash256> seen, @Nullable Signed roster) implements Change {}
+    public record Remove(
+            long serial,
+            boolean staysMember,
+            Set<Hash256> seen,
+            @Nullable Signed roster) implements Change {}
 
     /** @param json as in {@link Charter#settings} */
     public record Configure(String key, String json) implements Change {}
@@ -49,13 +54,15 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
         ByteWriter out = new ByteWriter().putLong(swarm).putHash(authority).putVarint(step);
         switch (change) {
             case Admit(Member member) -> member.write(out.putVarint(0));
-            case Appoint(long serial, NodeId machine, long version) -> out.putVarint(1).putLong(serial).putHash(machine.hash()).putVarint(version);
+            case Appoint(long serial, NodeId machine, long version) ->
+                out.putVarint(1).putLong(serial).putHash(machine.hash()).putVarint(version);
             case Remove(long serial, boolean stays, Set<Hash256> seen, Signed roster) -> {
                 out.putVarint(2).putLong(serial).putVarint(stays ? 1 : 0).putVarint(seen.size());
                 seen.stream().sorted(Comparator.comparing(Hash256::toHex)).forEach(out::putHash);
                 out.putSizedBytes(roster == null ? new byte[0] : Frame.copy(roster.toBytes()));
             }
-            case Configure(String key, String json) -> out.putVarint(3).putText(key).putText(json);
+            case Configure(String key, String json) ->
+                out.putVarint(3).putText(key).putText(json);
         }
         return unchecked(Signed.of(Signed.Purpose.ACT, out, author));
     }
@@ -63,9 +70,18 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
     /** Reads it without a look at its signature. @throws MalformedException if it is none */
     public static Act unchecked(Signed signed) {
         var in = new ByteCursor(signed.content());
-        Hash256 id = Hash256.sha256(new ByteWriter().putHash(signed.signer().hash()).putBytes(signed.content()).toBytes());
+        Hash256 id = Hash256.sha256(new ByteWriter()
+                .putHash(signed.signer().hash())
+                .putBytes(signed.content())
+                .toBytes());
         try {
-            return new Act(id, signed, in.readLong("swarm"), in.readHash("authority"), in.readVarint("step", 1, Varint.MAX - 1), read(in));
+            return new Act(
+                    id,
+                    signed,
+                    in.readLong("swarm"),
+                    in.readHash("authority"),
+                    in.readVarint("step", 1, Varint.MAX - 1),
+                    read(in));
         } catch (IllegalArgumentException outOfBounds) {
             throw new MalformedException("an administrator's act: " + outOfBounds.getMessage(), outOfBounds);
         }
@@ -74,13 +90,23 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
     private static Change read(ByteCursor in) {
         return switch ((int) in.readVarint("kind of act", 0, 3)) {
             case 0 -> new Admit(Member.read(in));
-            case 1 -> new Appoint(in.readLong("serial"), new NodeId(in.readHash("machine")), in.readVarint("version", 1, Varint.MAX));
-            case 2 -> new Remove(
-                    in.readLong("serial"),
-                    Fields.readFlag(in, "stays a member"),
-                    Set.copyOf(Fields.readList(in, "acts", MAX_ACTS, () -> in.readHash("act"))),
-                    Optional.of(in.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES)).filter(bytes -> bytes.length > 0).map(bytes -> Signed.parse(ByteBuffer.wrap(bytes))).orElse(null));
-            default -> new Configure(in.readText("key", Frame.MAX_TEXT_BYTES), in.readText("value", Charter.MAX_SETTINGS_BYTES));
+            case 1 ->
+                new Appoint(
+                        in.readLong("serial"),
+                        new NodeId(in.readHash("machine")),
+                        in.readVarint("version", 1, Varint.MAX));
+            case 2 ->
+                new Remove(
+                        in.readLong("serial"),
+                        Fields.readFlag(in, "stays a member"),
+                        Set.copyOf(Fields.readList(in, "acts", MAX_ACTS, () -> in.readHash("act"))),
+                        Optional.of(in.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES))
+                                .filter(bytes -> bytes.length > 0)
+                                .map(bytes -> Signed.parse(ByteBuffer.wrap(bytes)))
+                                .orElse(null));
+            default ->
+                new Configure(
+                        in.readText("key", Frame.MAX_TEXT_BYTES), in.readText("value", Charter.MAX_SETTINGS_BYTES));
         };
     }
 }

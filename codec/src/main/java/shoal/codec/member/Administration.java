@@ -1,20 +1,21 @@
 package shoal.codec.member;
 
-import java.util.stream.Stream;
-import java.util.Set;
-import shoal.codec.wire.Right;
-import java.util.Optional;
-import java.util.Objects;
-import shoal.codec.base.NodeId;
-import java.util.Map;
-import shoal.codec.base.MalformedException;
-import java.util.List;
-import java.util.HashSet;
-import java.util.HashMap;
-import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+
 /**
  * Who belongs to a swarm and who may change that, as follows from its {@link SwarmRecords}. Machines that have the same records come to the
  * same result, in whatever order those came and whatever their clocks say. docs/use/ADMINISTRATORS.md has the rules.
@@ -38,17 +39,22 @@ public final class Administration {
         this.founders = founders;
         this.acts = acts;
         removals = new Removals(swarm(), acts);
-        roster = apply(acts.values().stream().filter(removals::counts).sorted(Act.IN_ORDER).toList());
+        roster = apply(acts.values().stream()
+                .filter(removals::counts)
+                .sorted(Act.IN_ORDER)
+                .toList());
     }
 
     /** @throws MalformedException unless the founder has signed the roster, and each act's author the act */
     public static Administration of(NodeId founder, SwarmRecords records) {
-        return new Administration(founder, records.roster(), Roster.open(records.roster(), founder), Map.of()).with(records.acts());
+        return new Administration(founder, records.roster(), Roster.open(records.roster(), founder), Map.of())
+                .with(records.acts());
     }
 
     /** Takes up a roster that supersedes the own one, and all acts. @throws MalformedException as {@link #of} */
     public Administration merge(SwarmRecords other) {
-        boolean isNewer = !other.roster().content().equals(signedRoster.content()) && Roster.open(other.roster(), founder).supersedes(founders);
+        boolean isNewer = other.differsInRoster(records())
+                && Roster.open(other.roster(), founder).supersedes(founders);
         return (isNewer ? withRoster(other.roster()) : this).with(other.acts());
     }
 
@@ -70,25 +76,38 @@ public final class Administration {
         if (all.size() == acts.size()) {
             return this;
         }
-        if (all.size() > Act.MAX_ACTS || new SwarmRecords(signedRoster, List.copyOf(all.values())).toBytes().remaining() > Frame.RosterNews.MAX_BYTES * 3 / 4) {
-            throw new MalformedException("the swarm's administrators have made all the changes that it can hold. Begin anew: shoal up --successor");
+        if (all.size() > Act.MAX_ACTS
+                || new SwarmRecords(signedRoster, List.copyOf(all.values()))
+                                .toBytes()
+                                .remaining()
+                        > Frame.RosterNews.MAX_BYTES * 3 / 4) {
+            throw new MalformedException(
+                    "the swarm's administrators have made all the changes that it can hold. Begin anew: shoal up --successor");
         }
         return new Administration(founder, signedRoster, founders, all);
     }
 
     private boolean isRooted(Act act, Map<Hash256, Act> known) {
         long leastVersion = 0;
-        boolean hasAuthority = act.authority().equals(Hash256.ZERO) && act.author().equals(founder);
+        boolean hasAuthority =
+                act.authority().equals(Hash256.ZERO) && act.author().equals(founder);
         if (known.get(act.authority()) instanceof Act by && by.change() instanceof Act.Appoint office) {
             hasAuthority = office.machine().equals(act.author()) && act.step() > by.step();
             leastVersion = office.rosterVersion();
         }
-        return hasAuthority && act.swarm() == swarm() && switch (act.change()) {
-            case Act.Appoint office -> office.serial() != swarm() && office.rosterVersion() >= leastVersion;
-            case Act.Remove(long serial, boolean stays, var _, Signed last) when serial == swarm() ->
-                !stays && last != null && Roster.open(last, founder) instanceof Roster then && then.owner().serial() == swarm() && then.version() >= leastVersion;
-            case Act.Remove _, Act.Admit _, Act.Configure _ -> true;
-        };
+        return hasAuthority
+                && act.swarm() == swarm()
+                && switch (act.change()) {
+                    case Act.Appoint office -> office.serial() != swarm() && office.rosterVersion() >= leastVersion;
+                    case Act.Remove(long serial, boolean stays, var _, Signed last)
+                    when serial == swarm() ->
+                        !stays
+                                && last != null
+                                && Roster.open(last, founder) instanceof Roster then
+                                && then.owner().serial() == swarm()
+                                && then.version() >= leastVersion;
+                    case Act.Remove _, Act.Admit _, Act.Configure _ -> true;
+                };
     }
 
     private long swarm() {
@@ -128,30 +147,53 @@ public final class Administration {
         }
         removed.addAll(now.removed());
         Stream<Member> left = now.members().stream().filter(member -> !removed.contains(member.serial()));
-        List<Member> members = (last == null ? left : left.sorted(Comparator.comparing(member -> !offices.containsKey(member.serial())))).toList();
-        return new Roster(founders.version() + counting.size(), last == null ? now.charter() : now.charter().withAddresses(List.of()),
-                members.isEmpty() ? List.of(now.owner()) : members, removed);
+        List<Member> members = (last == null
+                        ? left
+                        : left.sorted(Comparator.comparing(member -> !offices.containsKey(member.serial()))))
+                .toList();
+        return new Roster(
+                founders.version() + counting.size(),
+                last == null ? now.charter() : now.charter().withAddresses(List.of()),
+                members.isEmpty() ? List.of(now.owner()) : members,
+                removed);
     }
 
     /** No admission replaces an administrator, or takes the serial of another member. */
     private Roster admit(Roster now, Member member, Set<Long> removed) {
         Roster room = now;
-        for (Member gone : now.members().stream().skip(1).filter(other -> removed.contains(other.serial())).toList()) {
+        for (Member gone : now.members().stream()
+                .skip(1)
+                .filter(other -> removed.contains(other.serial()))
+                .toList()) {
             room = room.without(gone);
         }
-        if (removed.contains(member.serial()) || room.members().stream().anyMatch(other -> other.serial() == member.serial())) {
+        if (removed.contains(member.serial())
+                || room.members().stream().anyMatch(other -> other.serial() == member.serial())) {
             return room;
         }
-        if (room.isFull() || member.id().equals(room.owner().id()) || room.member(member.id()).filter(before -> offices.containsKey(before.serial())).isPresent()) {
+        if (room.isFull()
+                || member.id().equals(room.owner().id())
+                || room.member(member.id())
+                        .filter(before -> offices.containsKey(before.serial()))
+                        .isPresent()) {
             removed.add(member.serial()); // A membership that no roster lists could never be removed.
             return room;
         }
-        return room.with(new Member(member.serial(), member.id(), room.freeName(member.name(), member.id()), member.right(), member.canStandBy(), member.reachable(), member.addresses()));
+        return room.with(new Member(
+                member.serial(),
+                member.id(),
+                room.freeName(member.name(), member.id()),
+                member.right(),
+                member.canStandBy(),
+                member.reachable(),
+                member.addresses()));
     }
 
     private static Roster configure(Roster now, Act.Configure setting) {
         try {
-            return mayShare(now.charter(), setting.key()) ? now.with(now.charter().withSetting(setting.key(), setting.json())) : now;
+            return mayShare(now.charter(), setting.key())
+                    ? now.with(now.charter().withSetting(setting.key(), setting.json()))
+                    : now;
         } catch (IllegalArgumentException tooMany) {
             return now;
         }
@@ -187,7 +229,9 @@ public final class Administration {
 
     /** The owner is the first of them. */
     public List<Member> administrators() {
-        return roster.members().stream().filter(member -> offices.containsKey(member.serial())).toList();
+        return roster.members().stream()
+                .filter(member -> offices.containsKey(member.serial()))
+                .toList();
     }
 
     public boolean isAdministrator(NodeId machine) {
@@ -201,8 +245,11 @@ public final class Administration {
 
     /** Whether the key was ever admitted by an act, or stands in the founder's roster. */
     public boolean hasKnown(NodeId machine) {
-        return machine.equals(founder) || founders.member(machine).isPresent()
-                || acts.values().stream().anyMatch(act -> act.change() instanceof Act.Admit(Member member) && member.id().equals(machine));
+        return machine.equals(founder)
+                || founders.member(machine).isPresent()
+                || acts.values().stream()
+                        .anyMatch(act -> act.change() instanceof Act.Admit(Member member)
+                                && member.id().equals(machine));
     }
 
     /** Empty if it has ended. One that is newer than these records counts as it was signed, if its signer may admit. */
@@ -210,16 +257,30 @@ public final class Administration {
         if (signer.equals(founder) && hasOwner()) {
             return roster.rightOf(membership);
         }
-        if (roster.member(membership.machine()).filter(member -> member.serial() == membership.serial()).isPresent()) {
+        if (roster.member(membership.machine())
+                .filter(member -> member.serial() == membership.serial())
+                .isPresent()) {
             return roster.rightOf(membership);
         }
         boolean isNew = roster.members().stream().noneMatch(member -> member.serial() == membership.serial());
-        return isNew && isAdministrator(signer) && membership.right() != Right.COORDINATE ? roster.rightOf(membership) : Optional.empty();
+        return isNew && isAdministrator(signer) && membership.right() != Right.COORDINATE
+                ? roster.rightOf(membership)
+                : Optional.empty();
+    }
+
+    /** What shows that an administrator has admitted this machine, and had the right to. */
+    public List<Act> credentials(Membership own) {
+        return acts.values().stream()
+                .filter(act -> act.change() instanceof Act.Admit(Member member) && member.serial() == own.serial())
+                .flatMap(admission -> Stream.iterate(admission, Objects::nonNull, act -> acts.get(act.authority())))
+                .toList();
     }
 
     /** What shows a removed machine that it is, and tells it of no later member or setting. */
     public List<Act> proofsOfRemovals() {
-        return acts.values().stream().filter(act -> act.change() instanceof Act.Remove || act.change() instanceof Act.Appoint).toList();
+        return acts.values().stream()
+                .filter(act -> act.change() instanceof Act.Remove || act.change() instanceof Act.Appoint)
+                .toList();
     }
 
     public Act.Appoint appointment(Member member) {
@@ -228,7 +289,10 @@ public final class Administration {
 
     /** It leaves what the member is known to have done so far. */
     public Act.Remove removal(Member member, boolean staysMember) {
-        Set<Hash256> seen = acts.values().stream().filter(act -> removals.serialOfAuthor(act) == member.serial()).map(Act::id).collect(Collectors.toSet());
+        Set<Hash256> seen = acts.values().stream()
+                .filter(act -> removals.serialOfAuthor(act) == member.serial())
+                .map(Act::id)
+                .collect(Collectors.toSet());
         return new Act.Remove(member.serial(), staysMember, seen, member.serial() == swarm() ? signedRoster : null);
     }
 
@@ -238,10 +302,14 @@ public final class Administration {
                 .map(member -> offices.get(member.serial()))
                 .orElseThrow(() -> new IllegalStateException("this machine is no administrator"));
         // Only what it has to follow counts beyond their number, so that no act can claim the last step for all.
-        long step = 1 + acts.values().stream()
-                .filter(act -> act.id().equals(authority) || act.change() instanceof Act.Configure earlier && change instanceof Act.Configure next && earlier.key().equals(next.key()))
-                .mapToLong(Act::step)
-                .reduce(acts.size(), Math::max);
+        long step = 1
+                + acts.values().stream()
+                        .filter(act -> act.id().equals(authority)
+                                || act.change() instanceof Act.Configure earlier
+                                        && change instanceof Act.Configure next
+                                        && earlier.key().equals(next.key()))
+                        .mapToLong(Act::step)
+                        .reduce(acts.size(), Math::max);
         return with(List.of(Act.sign(swarm(), authority, step, change, key)));
     }
 }

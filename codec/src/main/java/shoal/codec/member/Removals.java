@@ -1,14 +1,15 @@
 package shoal.codec.member;
 
-import java.util.Set;
-import java.util.Map;
-import java.util.List;
-import java.util.stream.IntStream;
-import java.util.HashSet;
-import shoal.codec.base.Hash256;
-import java.util.stream.Collectors;
-import java.util.BitSet;
 import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import shoal.codec.base.Hash256;
+
 /**
  * Decides which acts a swarm's removals leave standing. A removal voids the acts of its target that its author had not seen, and with an
  * appointment all that rests on it. Removals can void each other, so those that no other one threatens are settled first.
@@ -29,20 +30,28 @@ final class Removals {
         this.owner = owner;
         this.acts = acts;
         Set<Long> authors = acts.values().stream().map(this::serialOfAuthor).collect(Collectors.toSet());
-        List<Act> open = acts.values().stream().filter(act -> act.change() instanceof Act.Remove removal && authors.contains(removal.serial())).toList();
+        List<Act> open = acts.values().stream()
+                .filter(act -> act.change() instanceof Act.Remove removal && authors.contains(removal.serial()))
+                .toList();
         while (!open.isEmpty()) {
             settleFirst(open);
-            open = open.stream().filter(act -> !standing.contains(act) && counts(act)).toList();
+            open = open.stream()
+                    .filter(act -> !standing.contains(act) && counts(act))
+                    .toList();
         }
     }
 
     boolean counts(Act act) {
         boolean isRemoval = act.change() instanceof Act.Remove;
-        return standing.contains(act) || standing.stream().noneMatch(removal -> voids(removal, act) && !(isRemoval && ring.contains(target(removal))));
+        return standing.contains(act)
+                || standing.stream()
+                        .noneMatch(removal -> voids(removal, act) && !(isRemoval && ring.contains(target(removal))));
     }
 
     long serialOfAuthor(Act act) {
-        return acts.get(act.authority()) instanceof Act by && by.change() instanceof Act.Appoint office ? office.serial() : owner;
+        return acts.get(act.authority()) instanceof Act by && by.change() instanceof Act.Appoint office
+                ? office.serial()
+                : owner;
     }
 
     private static long target(Act removal) {
@@ -52,7 +61,9 @@ final class Removals {
     private boolean voids(Act removal, Act act) {
         Set<Hash256> seen = ((Act.Remove) removal.change()).seen();
         for (Act link = act; link != null; link = acts.get(link.authority())) {
-            if (serialOfAuthor(link) == target(removal) && !seen.contains(link.id()) && !link.id().equals(removal.id())) {
+            if (serialOfAuthor(link) == target(removal)
+                    && !seen.contains(link.id())
+                    && !link.id().equals(removal.id())) {
                 return true;
             }
         }
@@ -63,7 +74,9 @@ final class Removals {
     private void settleFirst(List<Act> open) {
         int count = open.size();
         List<BitSet> threatens = open.stream()
-                .map(removal -> IntStream.range(0, count).filter(other -> voids(removal, open.get(other))).collect(BitSet::new, BitSet::set, BitSet::or))
+                .map(removal -> IntStream.range(0, count)
+                        .filter(other -> voids(removal, open.get(other)))
+                        .collect(BitSet::new, BitSet::set, BitSet::or))
                 .toList();
         for (int via = 0; via < count; via++) {
             for (BitSet from : threatens) {
@@ -74,7 +87,9 @@ final class Removals {
         }
         for (int each = 0; each < count; each++) {
             int one = each;
-            if (IntStream.range(0, count).allMatch(other -> !threatens.get(other).get(one) || threatens.get(one).get(other))) {
+            if (IntStream.range(0, count)
+                    .allMatch(other ->
+                            !threatens.get(other).get(one) || threatens.get(one).get(other))) {
                 standing.add(open.get(one));
                 if (threatens.get(one).get(one)) {
                     ring.add(target(open.get(one)));

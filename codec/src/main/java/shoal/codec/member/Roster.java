@@ -44,7 +44,9 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
 
     /** The first of the members that can take over and have room for the whole model. It hands that out while the owner's machine is off. */
     public Optional<Member> standby() {
-        return members.stream().filter(member -> member.right() == Right.COORDINATE && member.canStandBy()).findFirst();
+        return members.stream()
+                .filter(member -> member.right() == Right.COORDINATE && member.canStandBy())
+                .findFirst();
     }
 
     /** The members that can take over from the owner's machine. */

@@ -1,11 +1,12 @@
 package shoal.codec.member;
 
-import java.util.TreeSet;
-import java.util.List;
-import shoal.codec.base.ByteWriter;
-import shoal.codec.base.ByteCursor;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeSet;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+
 /**
  * All that has been signed about a swarm's members: the owner's newest roster, and the administrators' acts. Every member passes both on.
  * Older versions read the roster, and do not look behind it.
@@ -15,6 +16,17 @@ public record SwarmRecords(Signed roster, List<Act> acts) {
         var distinct = new TreeSet<>(Act.IN_ORDER);
         distinct.addAll(acts);
         acts = List.copyOf(distinct);
+    }
+
+    /** For a guest's connection, whose frames are small. */
+    public static SwarmRecords withoutRoster(List<Act> acts) {
+        return new SwarmRecords(
+                new Signed(ByteBuffer.allocate(0), ByteBuffer.allocate(0), ByteBuffer.allocate(0)), acts);
+    }
+
+    /** Whether it has a roster, and another one than these. */
+    public boolean differsInRoster(SwarmRecords other) {
+        return roster.content().hasRemaining() && !roster.content().equals(other.roster.content());
     }
 
     public ByteBuffer toBytes() {

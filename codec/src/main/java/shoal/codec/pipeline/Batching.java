@@ -31,7 +31,7 @@ final class Batching {
     /** Answers that are too short to be measured delay a prompt by at most this many steps. */
     private static final int MOST_UNMEASURED = 4;
 
-    private final Residents residents;
+    private final AdmittedSequences admitted;
     private final CostModel cost;
     private final Speculation speculation;
     private final SliceSnapshots snapshots;
@@ -54,12 +54,12 @@ final class Batching {
     /** The time of the last chunk that had a micro-batch to itself. */
     private long partMicros = Long.MAX_VALUE;
 
-    Batching(Residents residents, CostModel cost, Speculation speculation) {
+    Batching(AdmittedSequences admitted, CostModel cost, Speculation speculation) {
         this.speculation = speculation;
-        this.residents = residents;
+        this.admitted = admitted;
         this.cost = cost;
 
-        this.snapshots = new SliceSnapshots(residents);
+        this.snapshots = new SliceSnapshots(admitted);
     }
 
     void setStages(int count, StageTraits theirs) {
@@ -123,7 +123,7 @@ final class Batching {
     /** Sequences whose next token is awaited. */
     private int decoding() {
         int count = 0;
-        for (Sequence sequence : residents.active()) {
+        for (Sequence sequence : admitted.active()) {
             if (sequence.isRefilled() && sequence.decodes() && sequence.asideUntilNanos == 0) {
                 count++;
             }
@@ -211,7 +211,7 @@ final class Batching {
 
     private List<Sequence> inTurn() {
         var ready = new ArrayList<Sequence>();
-        for (Sequence sequence : residents.active()) {
+        for (Sequence sequence : admitted.active()) {
             if (!sequence.putBack && sequence.isRefilled() && sequence.mayGoOut()) {
                 ready.add(sequence);
             }
@@ -230,7 +230,7 @@ final class Batching {
                 return;
             }
             boolean isReady = sequence.isFree() && sequence.decodes() && !sequence.ahead.holdsStep;
-            if (isReady && sequence.active && !sequence.putBack && residents.grow(sequence)) {
+            if (isReady && sequence.active && !sequence.putBack && admitted.grow(sequence)) {
                 Slice plain = slice(sequence, sequence.size() - sequence.computed);
                 int beside = traits.mostTokens() - room + share - 1 - slices.size();
                 add(sequence, snapshots.forWork(sequence, speculation.withDraft(sequence, plain, share, beside)));
@@ -331,7 +331,7 @@ final class Batching {
      */
     private boolean fillUp() {
         var lacking = new ArrayList<Sequence>();
-        for (Sequence sequence : residents.active()) {
+        for (Sequence sequence : admitted.active()) {
             if (!sequence.putBack
                     && sequence.mayGoOut()
                     && !sequence.isRefilled()
@@ -357,7 +357,7 @@ final class Batching {
         return !slices.isEmpty();
     }
 
-    /** The first slice of a refill makes the stages restore their KV replicas. */
+    /** The first slice of a refill makes the stages restore their KV backups. */
     private static Slice refilling(Sequence sequence, int count) {
         int from = sequence.refillDispatched;
         boolean copied = from > 0 && from == sequence.fromCopies();

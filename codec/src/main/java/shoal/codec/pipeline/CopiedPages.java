@@ -16,7 +16,7 @@ public record CopiedPages(Map<Long, Integer> positions, long nanosPerPosition) {
     }
 
     /**
-     * Returns how many of a session's positions to restore from the replica, in whole pages: all of them, or none if
+     * Returns how many of a session's positions to restore from the KV backup, in whole pages: all of them, or none if
      * recomputing is faster.
      */
     int worthTaking(long session, CostModel cost) {

@@ -5,8 +5,8 @@ import java.util.List;
 import shoal.codec.base.NodeId;
 
 /**
- * Assigns replicas to the nodes that compute nothing. Each first gets all parts of the least replicated node, if they
- * fit, so that it can replace that node as a whole. Then, as memory allows, it gets parts that still have no replica.
+ * Assigns spare layers to the nodes that compute nothing. Each first gets all parts of the node with the fewest spares, if they
+ * fit, so that it can replace that node as a whole. Then, as memory allows, it gets parts that still have no spare.
  */
 final class Copies {
     private final List<Long> partBytes;
@@ -16,7 +16,7 @@ final class Copies {
     /** Neighbouring parts of one node. */
     private final List<List<Integer>> groups = new ArrayList<>();
 
-    /** @param placed for each part the node that computes it; replicas are added after it */
+    /** @param placed for each part the node that computes it; spares are added after it */
     Copies(List<Long> partBytes, List<List<NodeId>> placed, Privacy privacy) {
         this.privacy = privacy;
         this.partBytes = partBytes;
@@ -48,7 +48,7 @@ final class Copies {
     /**
      * Gives one group to a node, and returns its bytes, or 0 if none suits.
      *
-     * @param mostCopies groups with more replicas than this are skipped
+     * @param mostCopies groups with more spares than this are skipped
      */
     private long give(PlacementPlanner.Candidate node, long memory, int mostCopies) {
         List<Integer> chosen = List.of();

@@ -14,12 +14,13 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
 /**
  * Assigns a model's parts to nodes. {@link RouteSearch} finds the best consecutive ranges from each part's cost on each
- * node and the delays between nodes. Nodes that compute nothing hold replicas.
+ * node and the delays between nodes. Nodes that compute nothing hold spare layers.
  */
 public final class PlacementPlanner {
     /** Stands for so many sequences that only the slowest node counts. */
@@ -344,13 +345,12 @@ public final class PlacementPlanner {
         long most = free.stream().mapToLong(Candidate::memoryBytes).max().orElse(0);
         return new NoPlacementException(String.format(
                 java.util.Locale.ROOT,
-                "the nodes have too little memory: shard %d needs %,d bytes, the largest node has %,d; all shards need %,d, "
-                        + "all nodes have %,d. Add nodes, or split into more shards.",
-                largest,
-                bytes.get(largest) + question.cuts().contextBytes(largest, largest),
-                most,
-                needed,
-                all));
+                "the nodes have too little memory: the model's largest part needs %s, the largest node has %s; all parts need %s, "
+                        + "all nodes have %s. Add a node, or take a smaller model.",
+                ByteSize.text(bytes.get(largest) + question.cuts().contextBytes(largest, largest)),
+                ByteSize.text(most),
+                ByteSize.text(needed),
+                ByteSize.text(all)));
     }
 
     private static List<PlacementPlan.Note> notes(

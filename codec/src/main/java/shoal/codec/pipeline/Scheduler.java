@@ -188,7 +188,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         record Submit(Request request) implements Input {}
 
         /**
-         * A request for which the stages must see every row. It uses no KV replicas, and shares a prefix only with
+         * A request for which the stages must see every row. It uses no KV backups, and shares a prefix only with
          * other such requests.
          */
         record SubmitTranscribed(Request request) implements Input {}
@@ -210,7 +210,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
          *
          * @param pages the KV pages that the stage with the least room can hold
          * @param fresh the stages that know nothing of earlier sequences
-         * @param copies the KV replicas that the fresh stages hold
+         * @param copies the KV backups that the fresh stages hold
          * @param tried whether a canary has just passed; otherwise one is sent before any new work
          */
         record Ready(
@@ -318,7 +318,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private final Framing framing;
     private final Settings settings;
-    private final Residents residents;
+    private final AdmittedSequences admitted;
     private final CostModel cost = new CostModel();
     private final Batching batching;
     private final Speculation speculation;
@@ -357,9 +357,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     public Scheduler(long pipeline, Settings settings, Drafting drafting) {
         this.framing = new Framing(pipeline);
         this.settings = settings;
-        this.residents = new Residents(settings.maxActive(), settings.maxKept());
-        this.speculation = new Speculation(residents, cost, drafting);
-        this.batching = new Batching(residents, cost, speculation);
+        this.admitted = new AdmittedSequences(settings.maxActive(), settings.maxKept());
+        this.speculation = new Speculation(admitted, cost, drafting);
+        this.batching = new Batching(admitted, cost, speculation);
     }
 
     /** Asks for {@link Effect.Guess} wherever a draft model pays. */
@@ -413,7 +413,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             return "the machines hold a context of " + room()
                     + " tokens now, and a longer answer waits for more memory";
         }
-        int tokens = residents.active().stream().mapToInt(Sequence::lost).sum();
+        int tokens = admitted.active().stream().mapToInt(Sequence::lost).sum();
         return tokens <= Batching.MOST_CHUNK
                 ? ""
                 : "the machines that took over read " + tokens + " tokens again"
@@ -424,12 +424,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** Returns the KV pages in use in each stage, including the prefix cache. */
     public int pagesUsed() {
-        return residents.pool.used();
+        return admitted.pool.used();
     }
 
     /** Live states and snapshots that are counted for all sequences. */
     int statesUsed() {
-        return residents.pool.states();
+        return admitted.pool.states();
     }
 
     /** Returns how many draft tokens the stages have verified. */
@@ -444,17 +444,17 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** Returns the number of finished generations in the prefix cache. */
     public int kept() {
-        return residents.kept();
+        return admitted.kept();
     }
 
     /** Returns how many prompt positions the prefix cache has supplied. */
     public long reusedPositions() {
-        return residents.reusedPositions();
+        return admitted.reusedPositions();
     }
 
     /** Returns the length of the request's prefix that the stages have in memory. */
     public int cachedFor(Request request) {
-        return residents.cachedFor(new Sequence(request));
+        return admitted.cachedFor(new Sequence(request));
     }
 
     /** Returns how many positions were replayed after failovers. */
@@ -462,7 +462,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         return replayed;
     }
 
-    /** Returns how many positions were restored from KV replicas after failovers. */
+    /** Returns how many positions were restored from KV backups after failovers. */
     public long takenUpPositions() {
         return takenUp;
     }
@@ -488,7 +488,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             case Input.TakeOver(Request request, boolean transcribed) -> submit(request, transcribed, true, nowNanos);
             case Input.Advanced() -> advanced(nowNanos);
             case Input.Computing() -> computing(nowNanos);
-            case Input.DropKept() -> residents.dropKept();
+            case Input.DropKept() -> admitted.dropKept();
             case Input.Ready ready -> ready(ready, nowNanos);
             case Input.Lost(String message) -> lost(message, nowNanos);
             case Input.Done(Frame.TokensSampled result) -> done(result, nowNanos);
@@ -521,7 +521,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                                 .toList()));
             case Input.Proposed answer -> proposed(answer);
             case Input.Restored restored ->
-                residents.restore(
+                admitted.restore(
                         restored.session(),
                         state != State.DOWN && restored.epoch().equals(epoch) ? restored.tokens() : List.of());
             case Input.Tick() -> tick(nowNanos);
@@ -541,7 +541,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         for (MicroBatch batch : underWay.values()) {
             deadline = Math.min(deadline, batch.deadlineNanos);
         }
-        for (Sequence sequence : residents.active()) {
+        for (Sequence sequence : admitted.active()) {
             deadline = sequence.asideUntilNanos == 0 ? deadline : Math.min(deadline, sequence.asideUntilNanos);
         }
         for (long untilNanos : outgrown.values()) {
@@ -565,16 +565,16 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (!takenOver && epoch != null && refuseIfTooLong(sequence)) {
             return;
         }
-        residents.queue.add(sequence);
-        if (state == State.RUNNING && residents.queue.size() > settings.maxQueued()) {
+        admitted.queue.add(sequence);
+        if (state == State.RUNNING && admitted.queue.size() > settings.maxQueued()) {
             setAsideWhatDoesNotFit(nowNanos);
-            residents.admit(); // A request that can run at once needs no place in the queue.
+            admitted.admit(); // A request that can run at once needs no place in the queue.
         }
         // While the pipeline is down, the queue also holds the requests that will run first.
         int startsLater = state == State.RUNNING
                 ? 0
-                : settings.maxActive() - residents.active().size();
-        if (!sequence.active && !sequence.over && residents.queue.size() - startsLater > settings.maxQueued()) {
+                : settings.maxActive() - admitted.active().size();
+        if (!sequence.active && !sequence.over && admitted.queue.size() - startsLater > settings.maxQueued()) {
             fail(
                     sequence,
                     ErrorCode.BUSY,
@@ -603,7 +603,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private void end(Sequence sequence) {
         sequences.remove(sequence.id());
         outgrown.remove(sequence);
-        residents.end(sequence);
+        admitted.end(sequence);
     }
 
     // --------------------------------------------------------------------------------------------- stages
@@ -621,7 +621,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             return;
         }
         waitFrom(nowNanos);
-        for (Sequence sequence : List.copyOf(residents.active())) {
+        for (Sequence sequence : List.copyOf(admitted.active())) {
             if (++sequence.recoveries > sequence.request.maxRecoveries()) {
                 fail(sequence, ErrorCode.LOST, message + ". Ask again.");
             }
@@ -654,7 +654,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private void interrupt() {
         underWay.clear();
-        residents.interrupt();
+        admitted.interrupt();
     }
 
     private void ready(Input.Ready ready, long nowNanos) {
@@ -675,16 +675,16 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         cost.forgetLinks();
         traits = ready.traits();
 
-        residents.pool.setCapacity(ready.pages(), ready.traits().rooms());
+        admitted.pool.setCapacity(ready.pages(), ready.traits().rooms());
 
         for (Sequence sequence : List.copyOf(outgrown.keySet())) {
             if (sequence.size() <= room()) {
                 outgrown.remove(sequence);
-                residents.queue.add(sequence);
+                admitted.queue.add(sequence);
             }
         }
         takeOver(fresh, ready.copies());
-        residents.shrink();
+        admitted.shrink();
         state = ready.tried() ? State.RUNNING : State.TRYING;
         tellReleased(); // The stages now reject earlier epochs, so their releases are safe.
         if (ready.tried()) {
@@ -705,26 +705,24 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     /** Plans how each sequence is restored on the fresh stages: by replay, or by recomputing from the first token. */
     private void takeOver(SortedSet<Integer> fresh, Map<Integer, CopiedPages> copies) {
         List<Group> groups = Group.of(fresh);
-        for (Sequence sequence : List.copyOf(residents.active())) {
+        for (Sequence sequence : List.copyOf(admitted.active())) {
             if (sequence.computed == 0) {
                 continue;
             }
             for (int stage : fresh) {
                 CopiedPages sent = sequence.transcribed ? null : copies.get(stage);
                 sequence.copied(
-                        stage,
-                        sent == null ? 0 : sent.worthTaking(sequence.id(), cost),
-                        residents.pool.hasState(stage));
+                        stage, sent == null ? 0 : sent.worthTaking(sequence.id(), cost), admitted.pool.hasState(stage));
             }
             sequence.refill(Group.join(sequence.refill, groups));
             if (fresh.size() == stages && sequence.fromCopies() == 0) {
-                residents.recompute(sequence);
+                admitted.recompute(sequence);
             }
         }
     }
 
     private void tick(long nowNanos) {
-        for (Sequence sequence : residents.active()) {
+        for (Sequence sequence : admitted.active()) {
             sequence.asideUntilNanos = nowNanos >= sequence.asideUntilNanos ? 0 : sequence.asideUntilNanos;
         }
         new LinkedHashMap<>(outgrown).forEach((sequence, untilNanos) -> {
@@ -821,7 +819,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             sequence.refillDispatched = sequence.refilled;
             sequence.setBack = false;
         }
-        residents.settle(sequence);
+        admitted.settle(sequence);
     }
 
     private void learn(MicroBatch batch, Frame.TokensSampled result, long nowNanos) {
@@ -856,7 +854,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             return; // An earlier chunk has failed.
         }
         if (slice.parent() != 0) {
-            residents.detach(sequence);
+            admitted.detach(sequence);
         }
         boolean scores = slice.scores(sequence.request.promptSize());
         if (scores && !sequence.over) {
@@ -864,7 +862,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         if (sequence.over || !slice.sample() || scores) {
             sequence.computed = slice.end() - slice.drafted().size();
-            residents.computed(sequence);
+            admitted.computed(sequence);
             return;
         }
         int right = rightlyDrafted(sequence, slice, tokens);
@@ -879,7 +877,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         for (int i = 0; i <= right && !sequence.over; i++) {
             sequence.computed = slice.end() - slice.drafted().size() + i;
-            residents.computed(sequence);
+            admitted.computed(sequence);
             take(sequence, tokens.get(i));
         }
     }
@@ -974,7 +972,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                         if (slice.copied()) {
                             sequence.withoutCopies(); // The whole log is replayed instead.
                         } else if (batch.refill != null) {
-                            residents.recompute(sequence); // The log is gone, so the token ids are sent again.
+                            admitted.recompute(sequence); // The log is gone, so the token ids are sent again.
                         } else {
                             retry(sequence, failure.code(), failure.message());
                         }
@@ -991,7 +989,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (++sequence.recoveries > sequence.request.maxRecoveries()) {
             fail(sequence, code, message);
         } else {
-            residents.recompute(sequence);
+            admitted.recompute(sequence);
         }
     }
 
@@ -1003,7 +1001,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             return;
         }
         setAsideWhatDoesNotFit(nowNanos);
-        residents.admit();
+        admitted.admit();
         tellReleased(); // Preempted sequences must be released before they are sent again.
         int limit = batching.limit();
         speculation.extend(batching.share(limit), pages.getAsBoolean(), effects);
@@ -1037,14 +1035,14 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private long room() {
-        return (long) residents.pool.capacity() * PagePool.PAGE_POSITIONS;
+        return (long) admitted.pool.capacity() * PagePool.PAGE_POSITIONS;
     }
 
     /** One that was accepted for stages with more room runs as far as these hold it, since most answers end before their limit. */
     private void setAsideWhatDoesNotFit(long nowNanos) {
-        for (Sequence next = residents.queue.peek(); next != null; next = residents.queue.peek()) {
+        for (Sequence next = admitted.queue.peek(); next != null; next = admitted.queue.peek()) {
             if (next.hadMoreRoom && next.size() > room()) {
-                residents.queue.remove(next);
+                admitted.queue.remove(next);
                 outgrown.put(next, nowNanos + settings.stall().toNanos());
             } else if (next.hadMoreRoom || !refuseIfTooLong(next)) {
                 return;
@@ -1125,6 +1123,6 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void tellReleased() {
-        framing.release(residents.takeReleased(), nextNumber, effects);
+        framing.release(admitted.takeReleased(), nextNumber, effects);
     }
 }

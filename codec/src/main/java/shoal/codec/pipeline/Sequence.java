@@ -59,14 +59,15 @@ final class Sequence {
     int refilled;
     int refillDispatched;
 
-    /** The positions that each new stage can restore from its KV replica. */
+    /** The positions that each new stage can restore from its KV backup. */
     private final Map<Integer, Integer> copied = new HashMap<>();
 
-    /** The stages whose replica ends in a snapshot. */
+    /** The stages whose KV backup ends in a snapshot. */
     private final Set<Integer> copiedStates = new HashSet<>();
 
     /** The sequence that it forks from, until the fork has happened. */
-    @Nullable Sequence parent;
+    @Nullable
+    Sequence parent;
 
     /** The number of sequences that are about to fork from it. */
     int children;
@@ -213,7 +214,7 @@ final class Sequence {
         catchesUp = generated() > 0 && size - computed <= MOST_CATCH_UP;
     }
 
-    /** Where a refill ends. It has at least one token, which proves that the replicas before it are there. */
+    /** Where a refill ends. It has at least one token, which proves that the KV backups before it are there. */
     int refillEnd() {
         int end = Math.max(computed, fromCopies() + 1);
         return PictureSpan.batchEnd(request.pictures(), end - 1, end);
@@ -240,7 +241,7 @@ final class Sequence {
         return refill.isEmpty();
     }
 
-    /** Notes that a new stage can restore these first positions from its replica. */
+    /** Notes that a new stage can restore these first positions from its KV backup. */
     void copied(int stage, int positions, boolean withState) {
         if (withState) {
             copiedStates.add(stage);
@@ -250,13 +251,13 @@ final class Sequence {
         copied.put(stage, positions);
     }
 
-    /** Forgets the replicas, which the stages no longer have. */
+    /** Forgets the KV backups, which the stages no longer have. */
     void withoutCopies() {
         copied.clear();
         refill(refill);
     }
 
-    /** Sets the stages that lack the computed positions, apart from their replicas. */
+    /** Sets the stages that lack the computed positions, apart from their KV backups. */
     void refill(List<Group> groups) {
         refill = groups;
         refilled = fromCopies();
@@ -264,7 +265,7 @@ final class Sequence {
     }
 
     /**
-     * Returns the prefix length that all stages of the next refill have as replicas. The last position is always
+     * Returns the prefix length that all stages of the next refill have as KV backups. The last position is always
      * recomputed, which proves that the others are there.
      */
     int fromCopies() {

@@ -10,10 +10,10 @@ import shoal.codec.wire.Slice;
 
 /** Writes into each slice the snapshots that its sequence's {@link SnapshotPlan} wants and the stages have room for. */
 final class SliceSnapshots {
-    private final Residents residents;
+    private final AdmittedSequences admitted;
 
-    SliceSnapshots(Residents residents) {
-        this.residents = residents;
+    SliceSnapshots(AdmittedSequences admitted) {
+        this.admitted = admitted;
     }
 
     /** The slice as it goes out. Its draft is shortened if there is no room for a snapshot before each drafted token. */
@@ -22,13 +22,14 @@ final class SliceSnapshots {
     }
 
     /** The same for a slice that runs ahead. Every guess that is on its way keeps its snapshot; null if there is no room for that. */
-    @Nullable Slice forGuesses(Sequence sequence, Slice slice) {
+    @Nullable
+    Slice forGuesses(Sequence sequence, Slice slice) {
         return listed(sequence, slice, slice.firstPosition() + 1 - sequence.size());
     }
 
     /** @param pending guesses up to the slice's first token */
     private @Nullable Slice listed(Sequence sequence, Slice slice, int pending) {
-        if (!residents.pool.hasStates()) {
+        if (!admitted.pool.hasStates()) {
             return slice;
         }
         SnapshotPlan plan = sequence.snapshots;
@@ -46,8 +47,7 @@ final class SliceSnapshots {
         int wanted = Math.min(lasting.size(), SnapshotPlan.MOST);
         int drafted = Math.min(slice.drafted().size(), SnapshotPlan.MOST_DRAFTED);
         int room = Math.max(
-                pinned,
-                residents.roomForSnapshots(sequence, Math.min(Slice.MAX_SNAPSHOTS, wanted + pending + drafted)));
+                pinned, admitted.roomForSnapshots(sequence, Math.min(Slice.MAX_SNAPSHOTS, wanted + pending + drafted)));
         if (pending > 0 && room < wanted + pending) {
             return null;
         }
@@ -61,7 +61,7 @@ final class SliceSnapshots {
 
         plan.hold(lengths);
         sequence.listedSnapshots = lengths.size();
-        residents.pool.charge(sequence, 1 + Math.max(SnapshotPlan.RESERVED, lengths.size()));
+        admitted.pool.charge(sequence, 1 + Math.max(SnapshotPlan.RESERVED, lengths.size()));
         return slice.withDraft(slice.drafted().subList(0, drafted), slice.guesses())
                 .withSnapshots(lengths);
     }

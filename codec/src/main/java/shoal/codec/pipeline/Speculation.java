@@ -25,7 +25,7 @@ final class Speculation {
     /** Links count as full if plain steps occupy them for this share of a round trip. */
     private static final double FULL_LINKS = 0.5;
 
-    private final Residents residents;
+    private final AdmittedSequences admitted;
     private final CostModel cost;
     private final DraftPolicy policy = new DraftPolicy();
     private final RunAhead runAhead;
@@ -44,8 +44,8 @@ final class Speculation {
     /** A wrong token would fetch experts, evict others, and might fail for one that the answer never needs. */
     private boolean pagesExperts;
 
-    Speculation(Residents residents, CostModel cost, Drafting drafting) {
-        this.residents = residents;
+    Speculation(AdmittedSequences admitted, CostModel cost, Drafting drafting) {
+        this.admitted = admitted;
         this.cost = cost;
         runAhead = new RunAhead(cost, policy.costs());
         lookup = (text, size) -> {
@@ -123,8 +123,8 @@ final class Speculation {
      */
     void extend(int share, boolean pagesExperts, List<Scheduler.Effect> to) {
         this.pagesExperts = pagesExperts;
-        isCrowded = residents.active().stream().anyMatch(sequence -> !sequence.isRefilled() || !sequence.decodes());
-        for (Sequence sequence : residents.active()) {
+        isCrowded = admitted.active().stream().anyMatch(sequence -> !sequence.isRefilled() || !sequence.decodes());
+        for (Sequence sequence : admitted.active()) {
             sequence.ahead.holdsStep = false;
             if (drafts(sequence)
                     && share < StepCosts.MOST_TOKENS / 2
@@ -144,7 +144,7 @@ final class Speculation {
         double idle = idleMicros(sequence);
         double plainMicros = policy.costs().micros(1) + cost.betweenMicros();
         boolean mayAsk =
-                residents.active().size() <= MOST_SEQUENCES && (ahead.asked == null || nowNanos < ahead.lateNanos);
+                admitted.active().size() <= MOST_SEQUENCES && (ahead.asked == null || nowNanos < ahead.lateNanos);
         DraftPolicy.Question question = policy.extend(
                 ahead.draft,
                 new DraftPolicy.Step(
@@ -220,11 +220,12 @@ final class Speculation {
                                 Math.min(most, SnapshotPlan.MOST_DRAFTED), beside, cost.betweenMicros(), 0))
                 : 0;
         return plain.withDraft(
-                residents.pool.grow(sequence.pages, end) ? sequence.tokens(sequence.size(), end) : List.of(), depth);
+                admitted.pool.grow(sequence.pages, end) ? sequence.tokens(sequence.size(), end) : List.of(), depth);
     }
 
     /** Returns the next slice of draft tokens after those in flight, or null if none should go now. */
-    @Nullable Slice nextAhead(Sequence sequence) {
+    @Nullable
+    Slice nextAhead(Sequence sequence) {
         int first = sequence.dispatched;
         int drafted = Math.min(sequence.ahead.draft.size(), Math.min(sequence.mostGuesses(), Slice.MAX_UNVERIFIED));
         int unsent = sequence.size() + drafted - first;
@@ -236,7 +237,7 @@ final class Speculation {
             return null;
         }
         int end = first + runAhead.length(sequence, Math.min(unsent, longestDraft()), nowNanos);
-        return end == first || !residents.pool.grow(sequence.pages, end)
+        return end == first || !admitted.pool.grow(sequence.pages, end)
                 ? null
                 : new Slice(
                         sequence.id(),
@@ -264,13 +265,13 @@ final class Speculation {
 
     /** Then a wrong token takes the place of another answer's, which a single step's time does not show. Wi-Fi carries one hop at a time. */
     private boolean answersFillLinks() {
-        int answers = residents.active().size();
+        int answers = admitted.active().size();
         return answers > 1
                 && answers * links.addedMicros(2) > FULL_LINKS * (policy.costs().micros(1) + cost.betweenMicros());
     }
 
     private int longestDraft() {
-        return residents.pool.hasStates() ? SnapshotPlan.MOST_DRAFTED : Slice.MAX_DRAFTED;
+        return admitted.pool.hasStates() ? SnapshotPlan.MOST_DRAFTED : Slice.MAX_DRAFTED;
     }
 
     /** Whether the links take longer than the stages. */
@@ -282,9 +283,9 @@ final class Speculation {
     private double idleMicros(Sequence sequence) {
         boolean mayRunAhead = !isCrowded
                 && canHide(sequence)
-                && residents.active().size() <= MOST_SEQUENCES
+                && admitted.active().size() <= MOST_SEQUENCES
                 && (!traits.draftBlock() || isFar() && hasModel.getAsBoolean());
-        return mayRunAhead ? runAhead.idleMicros(residents.active().size()) : 0;
+        return mayRunAhead ? runAhead.idleMicros(admitted.active().size()) : 0;
     }
 
     /** A last stage keeps sampling after a hidden draft token that was wrong. A grammar could find no token there, and fail the whole micro-batch. */

@@ -97,7 +97,7 @@ public final class StageLedger {
         return known == null ? 0 : known.confirmed;
     }
 
-    /** Records that the stage has restored this many first positions of a sequence from a replica. */
+    /** Records that the stage has restored this many first positions of a sequence from a KV backup. */
     public void takenUp(long session, int positions) {
         Held known = held.computeIfAbsent(session, _ -> new Held());
         known.length = positions;

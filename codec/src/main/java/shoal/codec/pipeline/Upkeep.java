@@ -68,7 +68,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /**
      * @param nodes how many nodes to wait for before the first placement
-     * @param spares whether idle nodes load replicas
+     * @param spares whether idle nodes load spare layers
      * @param placedFor as {@link PlacementPlanner.Question#sequences}; null to follow the demand
      */
     public record Settings(
@@ -102,19 +102,23 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         /** The positions that its stages need room for. */
         int context;
 
-        @Nullable String failure;
+        @Nullable
+        String failure;
 
         /** The layers whose load is that failure, if their node had no room for them. */
-        @Nullable Holding tooLarge;
+        @Nullable
+        Holding tooLarge;
 
         /** The node whose load is that failure, if it has another cause. */
-        @Nullable NodeId unable;
+        @Nullable
+        NodeId unable;
 
         /** Whether a node joined or left during the job, so that its failure says nothing about the next attempt. */
         boolean outdated;
 
         /** During LOADING, this is the route that waiting answers take while its last layers still arrive. */
-        @Nullable Way tried;
+        @Nullable
+        Way tried;
 
         boolean withAnswers;
         boolean passed;
@@ -770,7 +774,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         countContext(placing, context);
         holdings().cutAs(cut);
         holdings().computedBy(nodes);
-        waitingFor = "nodes to load their shards";
+        waitingFor = "the machines to load their layers";
         clear(placing);
     }
 
@@ -1071,7 +1075,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                 running.deadlineNanos = running.withAnswers ? after(running.patience) : NEVER;
                 return;
             }
-            reason = "a node that was given a shard is gone.";
+            reason = "a machine that was given layers is gone.";
         }
         if (!running.moves) {
             suspectNext();

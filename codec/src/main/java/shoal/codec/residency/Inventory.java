@@ -3,6 +3,7 @@ package shoal.codec.residency;
 import java.util.List;
 import java.util.Optional;
 import shoal.codec.base.NodeId;
+import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
 
@@ -23,6 +24,15 @@ public record Inventory(List<Member> members, boolean isOwner, boolean isPrivate
 
     public Optional<Member> member(NodeId machine) {
         return members.stream().filter(member -> member.id().equals(machine)).findFirst();
+    }
+
+    /** Puts the names that people know in the place of machines' ids and of pulled models' files. */
+    public String spell(String message) {
+        String spelt = MachineNames.of(members).spell(message);
+        for (SwarmModel model : models) {
+            spelt = model.kept() ? spelt : spelt.replace(model.file(), model.name());
+        }
+        return spelt;
     }
 
     /** Whether it is that of a swarm with invitations, which loads its models on demand. */

@@ -534,7 +534,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private void withPipeline(Way route, Consumer<Pipeline> action) {
         Pipeline pipeline = world.pipeline(route);
         if (pipeline == null) {
-            placement.feed(new UpkeepInput.NotPassed(route.epoch(), "a node that was given a shard is gone."));
+            placement.feed(new UpkeepInput.NotPassed(route.epoch(), "a machine that was given layers is gone."));
             return;
         }
         Way taken = upkeep.accepting();

@@ -42,7 +42,7 @@ final class Stages {
     private final List<Pipeline> older = new ArrayList<>();
     private final Set<NodeId> everUsed = new HashSet<>();
 
-    /** The node that was last told to replicate these layers. A stage that takes over believes no other's replicas. */
+    /** The node that was last told to replicate these layers. A stage that takes over believes no other's KV backups. */
     private final Map<LayerRange, NodeId> replicators = new HashMap<>();
 
     private List<@Nullable Contact> spares = List.of();

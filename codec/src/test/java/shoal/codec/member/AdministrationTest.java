@@ -1,30 +1,33 @@
 package shoal.codec.member;
 
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertSame;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.Test;
-import java.util.stream.Stream;
-import java.util.SplittableRandom;
-import shoal.codec.sim.SeedSource;
-import shoal.codec.wire.Right;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.Optional;
-import java.util.Map;
-import shoal.codec.base.MalformedException;
-import java.util.List;
-import java.util.HashMap;
-import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
-import java.util.stream.Collectors;
-import java.util.Collections;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.sim.SeedSource;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+
 /** The rules of docs/use/ADMINISTRATORS.md, by example and in swarms that are split at random. */
 class AdministrationTest {
-    private static final List<TestKey> KEYS = Stream.generate(TestKey::create).limit(12).toList();
+    private static final List<TestKey> KEYS =
+            Stream.generate(TestKey::create).limit(12).toList();
     private static final int DESK = 0;
     private static final int ANNA = 1;
     private static final int BEN = 2;
@@ -32,14 +35,25 @@ class AdministrationTest {
     private static final int THIEF = 4;
 
     private static Member member(int number) {
-        return new Member(100 + number, KEYS.get(number).id(), "m" + number, number == DESK ? Right.COORDINATE : Right.COMPUTE, number != DESK, false, List.of());
+        return new Member(
+                100 + number,
+                KEYS.get(number).id(),
+                "m" + number,
+                number == DESK ? Right.COORDINATE : Right.COMPUTE,
+                number != DESK,
+                false,
+                List.of());
     }
 
     /** The desk owns it, anna and ben administer it, and the cat is a member. */
     private static Administration swarm(boolean isPrivate) {
-        Roster roster = Roster.found(new Charter("home", "shoal", isPrivate, List.of(), List.of(), List.of(), 0), member(DESK))
-                .with(member(ANNA)).with(member(BEN)).with(member(CAT));
-        Administration founded = Administration.of(KEYS.get(DESK).id(), new SwarmRecords(roster.sign(KEYS.get(DESK)), List.of()));
+        Roster roster = Roster.found(
+                        new Charter("home", "shoal", isPrivate, List.of(), List.of(), List.of(), 0), member(DESK))
+                .with(member(ANNA))
+                .with(member(BEN))
+                .with(member(CAT));
+        Administration founded =
+                Administration.of(KEYS.get(DESK).id(), new SwarmRecords(roster.sign(KEYS.get(DESK)), List.of()));
         return appoint(appoint(founded, DESK, ANNA), DESK, BEN);
     }
 
@@ -63,7 +77,12 @@ class AdministrationTest {
     private static Administration meet(Administration one, Administration other) {
         Administration both = one.merge(SwarmRecords.parse(other.records().toBytes()));
         assertEquals(both.roster(), other.merge(one.records()).roster());
-        assertEquals(both.roster(), Administration.of(KEYS.get(DESK).id(), SwarmRecords.parse(both.records().toBytes())).roster());
+        assertEquals(
+                both.roster(),
+                Administration.of(
+                                KEYS.get(DESK).id(),
+                                SwarmRecords.parse(both.records().toBytes()))
+                        .roster());
         return both;
     }
 
@@ -72,7 +91,9 @@ class AdministrationTest {
     }
 
     private static Optional<Right> rightOf(Administration known, int machine, int signer) {
-        return known.rightOf(new Membership(100 + machine, KEYS.get(machine).id(), Right.COMPUTE), KEYS.get(signer).id());
+        return known.rightOf(
+                new Membership(100 + machine, KEYS.get(machine).id(), Right.COMPUTE),
+                KEYS.get(signer).id());
     }
 
     @Test
@@ -86,7 +107,8 @@ class AdministrationTest {
     @Test
     void aRemovedAdministratorsEarlierActsStayAndItsLaterOnesCountForNothing() {
         Administration start = admit(swarm(false), BEN, 5);
-        Administration stolen = set(remove(appoint(admit(start, BEN, THIEF), BEN, THIEF), THIEF, CAT), BEN, "audit.publish", "true");
+        Administration stolen =
+                set(remove(appoint(admit(start, BEN, THIEF), BEN, THIEF), THIEF, CAT), BEN, "audit.publish", "true");
         Administration both = meet(remove(start, ANNA, BEN), stolen);
         assertEquals("m0 m1 m3 m5", names(both.roster().members()));
         assertEquals(Map.of(), both.roster().charter().settings());
@@ -100,7 +122,8 @@ class AdministrationTest {
     @Test
     void theOwnerCanBeRemovedAndItsLaterRostersCountForNothing() {
         Administration start = swarm(false);
-        Administration stolen = start.withRoster(start.signedRoster().with(member(THIEF)).without(member(CAT)).sign(KEYS.get(DESK)));
+        Administration stolen = start.withRoster(
+                start.signedRoster().with(member(THIEF)).without(member(CAT)).sign(KEYS.get(DESK)));
         Administration both = meet(remove(start, BEN, DESK), stolen);
         assertFalse(both.hasOwner());
         assertEquals("m1 m2 m3", names(both.roster().members()));
@@ -130,12 +153,21 @@ class AdministrationTest {
     @Test
     void aLaterSettingWinsAndAPrivateSwarmStaysPrivate() {
         Administration start = swarm(true);
-        Administration later = set(set(set(start, ANNA, "coordinator.queue", "1"), BEN, "coordinator.queue", "2"), BEN, "audit.publish", "true");
+        Administration later = set(
+                set(set(start, ANNA, "coordinator.queue", "1"), BEN, "coordinator.queue", "2"),
+                BEN,
+                "audit.publish",
+                "true");
         assertEquals(Map.of("coordinator.queue", "2"), later.roster().charter().settings());
         Administration grown = later.act(new Act.Admit(member(5).withRight(Right.COORDINATE)), KEYS.get(ANNA));
         assertEquals(Optional.of(Right.COMPUTE), rightOf(grown, 5, ANNA));
-        assertEquals(Optional.empty(), grown.rightOf(new Membership(7, KEYS.get(THIEF).id(), Right.COORDINATE), KEYS.get(ANNA).id()));
-        assertTrue(remove(grown, ANNA, DESK).roster().members().stream().noneMatch(each -> each.right() == Right.COORDINATE));
+        assertEquals(
+                Optional.empty(),
+                grown.rightOf(
+                        new Membership(7, KEYS.get(THIEF).id(), Right.COORDINATE),
+                        KEYS.get(ANNA).id()));
+        assertTrue(remove(grown, ANNA, DESK).roster().members().stream()
+                .noneMatch(each -> each.right() == Right.COORDINATE));
     }
 
     @Test
@@ -146,11 +178,16 @@ class AdministrationTest {
             Act forged = Act.sign(100, authority, 9, new Act.Admit(member(THIEF)), KEYS.get(CAT));
             assertSame(start, start.merge(new SwarmRecords(start.records().roster(), List.of(forged))));
         }
-        Signed real = Act.sign(100, Hash256.ZERO, 9, new Act.Admit(member(THIEF)), KEYS.get(DESK)).signed();
-        Act copied = Act.unchecked(new Signed(real.content(), real.publicKey(), annas.signed().signature()));
-        assertThrows(MalformedException.class, () -> start.merge(new SwarmRecords(start.records().roster(), List.of(copied))));
+        Signed real = Act.sign(100, Hash256.ZERO, 9, new Act.Admit(member(THIEF)), KEYS.get(DESK))
+                .signed();
+        Act copied = Act.unchecked(
+                new Signed(real.content(), real.publicKey(), annas.signed().signature()));
+        assertThrows(
+                MalformedException.class,
+                () -> start.merge(new SwarmRecords(start.records().roster(), List.of(copied))));
         var twin = new Member(7, KEYS.get(BEN).id(), "twin", Right.FILES, false, false, List.of());
-        assertEquals("m0 m1 m2", names(start.act(new Act.Admit(twin), KEYS.get(ANNA)).administrators()));
+        assertEquals(
+                "m0 m1 m2", names(start.act(new Act.Admit(twin), KEYS.get(ANNA)).administrators()));
     }
 
     /** Machines act on what they know, each by a clock that is days off, and meet in pairs only now and then. */
@@ -170,7 +207,8 @@ class AdministrationTest {
             } else if (random.nextInt(3) == 0 && newcomer < KEYS.size()) {
                 known.set(machine, invite(own, machine, newcomer, 2_000_000_000L + (machine % 3 - 1) * 864_000L));
                 known.set(newcomer++, known.get(machine));
-            } else if (other == machine || own.roster().member(KEYS.get(other).id()).isEmpty()) {
+            } else if (other == machine
+                    || own.roster().member(KEYS.get(other).id()).isEmpty()) {
                 known.set(machine, set(own, machine, "coordinator.queue", Integer.toString(turn)));
             } else if (other != DESK && random.nextInt(3) > 0) {
                 known.set(machine, appoint(own, machine, other));
@@ -179,19 +217,28 @@ class AdministrationTest {
                 firstRemoval.putIfAbsent(other, machine);
             }
         }
-        Administration all = known.stream().reduce((some, next) -> some.merge(next.records())).orElseThrow();
+        Administration all = known.stream()
+                .reduce((some, next) -> some.merge(next.records()))
+                .orElseThrow();
         Collections.shuffle(known, random);
-        assertEquals(all.roster(), known.stream().reduce(AdministrationTest::meet).orElseThrow().roster());
+        assertEquals(
+                all.roster(),
+                known.stream().reduce(AdministrationTest::meet).orElseThrow().roster());
         firstRemoval.forEach((gone, by) -> assertTrue(
-                !all.isAdministrator(KEYS.get(by).id()) || by > BEN || all.roster().member(KEYS.get(gone).id()).isEmpty(), "m" + gone + " is back"));
+                !all.isAdministrator(KEYS.get(by).id())
+                        || by > BEN
+                        || all.roster().member(KEYS.get(gone).id()).isEmpty(),
+                "m" + gone + " is back"));
     }
 
     /** Only the inviter's own clock judges its invitation. */
     private static Administration invite(Administration known, int by, int whom, long nowSeconds) {
         byte[] ticket = new byte[InvitationCode.TICKET_BYTES];
-        Ledger ledger = Ledger.EMPTY.issue(new Invitation(Hash256.sha256(ticket), Right.COMPUTE, nowSeconds, nowSeconds + 60, 1), KEYS.get(by));
+        Ledger ledger = Ledger.EMPTY.issue(
+                new Invitation(Hash256.sha256(ticket), Right.COMPUTE, nowSeconds, nowSeconds + 60, 1), KEYS.get(by));
         var wish = new Frame.Redeem(ByteBuffer.wrap(ticket), "m" + whom, 1, false, List.of());
-        Roster with = ledger.redeem(wish, KEYS.get(whom).id(), known.roster(), nowSeconds + 1, 100 + whom).roster();
+        Roster with = ledger.redeem(wish, KEYS.get(whom).id(), known.roster(), nowSeconds + 1, 100 + whom)
+                .roster();
         return known.act(new Act.Admit(with.member(KEYS.get(whom).id()).orElseThrow()), KEYS.get(by));
     }
 }

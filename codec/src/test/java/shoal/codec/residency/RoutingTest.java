@@ -1,46 +1,70 @@
 package shoal.codec.residency;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.Test;
-import shoal.codec.models.SwarmModel;
-import java.util.stream.Stream;
+
 import java.nio.charset.StandardCharsets;
-import java.util.Set;
-import shoal.codec.wire.Right;
-import org.junit.jupiter.params.ParameterizedTest;
-import shoal.codec.base.NodeId;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.models.ModelFacts;
-import shoal.codec.member.Member;
-import java.util.Map;
-import java.util.List;
-import java.time.Instant;
-import shoal.codec.base.Hash256;
-import shoal.codec.wire.Duty;
 import java.time.Duration;
-import org.junit.jupiter.params.provider.CsvSource;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Member;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.wire.Duty;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Right;
+
 class RoutingTest {
     private static final Map<String, NodeId> MACHINES = Stream.of("here", "desk", "old")
-            .collect(Collectors.toMap(name -> name, name -> new NodeId(Hash256.sha256(name.getBytes(StandardCharsets.UTF_8)))));
+            .collect(Collectors.toMap(
+                    name -> name, name -> new NodeId(Hash256.sha256(name.getBytes(StandardCharsets.UTF_8)))));
 
-    private static final ModelFacts FACTS = new ModelFacts("ab", 1, "llama", "F16", 2, 3, 512, "", List.of("completion"));
+    private static final ModelFacts FACTS =
+            new ModelFacts("ab", 1, "llama", "F16", 2, 3, 512, "", List.of("completion"));
 
     /** Reads cards such as {@code desk:a:SERVING}. A star marks a leader that takes no requests. */
     private static SwarmPicture picture(String cards, boolean isPrivate) {
-        List<CoordinatorCard> all = Stream.of(cards.split(" ")).filter(card -> !card.isEmpty()).map(card -> card.split(":")).map(words -> {
-            Duty duty = Duty.valueOf(words[2].replace("*", ""));
-            return new CoordinatorCard(MACHINES.get(words[0]), words[1], FACTS, duty, duty.takesRequests() || words[2].endsWith("*"), words[0] + " says why", !words[0].equals("old"));
-        }).toList();
-        List<SwarmModel> models = Stream.of("a", "b").map(file -> new SwarmModel(file, ModelPreset.NONE, null, null, FACTS, Instant.EPOCH, false)).toList();
+        List<CoordinatorCard> all = Stream.of(cards.split(" "))
+                .filter(card -> !card.isEmpty())
+                .map(card -> card.split(":"))
+                .map(words -> {
+                    Duty duty = Duty.valueOf(words[2].replace("*", ""));
+                    return new CoordinatorCard(
+                            MACHINES.get(words[0]),
+                            words[1],
+                            FACTS,
+                            duty,
+                            duty.takesRequests() || words[2].endsWith("*"),
+                            words[0] + " says why",
+                            !words[0].equals("old"));
+                })
+                .toList();
+        List<SwarmModel> models = Stream.of("a", "b")
+                .map(file -> new SwarmModel(file, ModelPreset.NONE, null, null, FACTS, Instant.EPOCH, false))
+                .toList();
         var desk = new Member(1, MACHINES.get("desk"), "desk", Right.COORDINATE, false, false, List.of());
-        return new SwarmPicture(MACHINES.get("here"), new Inventory(List.of(desk), false, isPrivate, models), Map.of(), all, true, List.of());
+        return new SwarmPicture(
+                MACHINES.get("here"),
+                new Inventory(List.of(desk), false, isPrivate, models),
+                Map.of(),
+                all,
+                true,
+                List.of());
     }
 
     private static String route(SwarmPicture swarm, Routing.Wish wish, int waitedSeconds) {
         return switch (Routing.route(swarm, wish, Duration.ofSeconds(waitedSeconds))) {
             case Routing.Route.Here() -> "here";
-            case Routing.Route.There(NodeId there, boolean asJob) -> (asJob ? "job to " : "request to ") + (there.equals(MACHINES.get("desk")) ? "desk" : "old");
+            case Routing.Route.There(NodeId there, boolean asJob) ->
+                (asJob ? "job to " : "request to ") + (there.equals(MACHINES.get("desk")) ? "desk" : "old");
             case Routing.Route.Wait() -> "wait";
             case Routing.Route.Refuse(String why) -> why;
         };
@@ -59,7 +83,8 @@ class RoutingTest {
         here:b:SERVING                           | 0  | a is not loaded. A request loads it, and so does shoal run.
         """)
     void aRequestGoesWhereItsModelIsServed(String cards, int waitedSeconds, String expected) {
-        assertEquals(expected, route(picture(cards, false), new Routing.Wish("a", true, null, Set.of()), waitedSeconds));
+        assertEquals(
+                expected, route(picture(cards, false), new Routing.Wish("a", true, null, Set.of()), waitedSeconds));
     }
 
     @Test
@@ -73,13 +98,36 @@ class RoutingTest {
 
     @Test
     void aRolesModelIsListedAndAMembersRemovedOneIsNot() {
-        assertEquals(List.of("a", "b", "roles"), picture("desk:removed:SERVING old:roles:SERVING", false).models().stream().map(ModelCard::name).toList());
+        assertEquals(
+                List.of("a", "b", "roles"),
+                picture("desk:removed:SERVING old:roles:SERVING", false).models().stream()
+                        .map(ModelCard::name)
+                        .toList());
     }
 
     @Test
     void aCardTravelsWithItsReport() {
-        var runner = new Runner(Runner.State.READY, null, null, false, false, List.of(), List.of(), "", picture("desk:a:SERVING", false).cards().getFirst());
+        var runner = new Runner(
+                Runner.State.READY,
+                null,
+                null,
+                false,
+                false,
+                List.of(),
+                List.of(),
+                "",
+                picture("desk:a:SERVING", false).cards().getFirst());
         var report = new Report(1, 1, 1, 1, List.of(), Map.of(), Map.of("a", runner), Set.of());
         assertEquals(report, Report.of(report.toFrame()));
+    }
+
+    @Test
+    void messagesHaveTheNamesThatPeopleKnow() {
+        var pulled = new SwarmModel(
+                "tales-6c804454.gguf", ModelPreset.named(List.of("tales")), null, null, FACTS, Instant.EPOCH, false);
+        var inventory = new Inventory(picture("", false).inventory().members(), true, false, List.of(pulled));
+        assertEquals(
+                "desk lacks tales.",
+                inventory.spell("node " + MACHINES.get("desk").toShortHex() + " lacks tales-6c804454.gguf."));
     }
 }

@@ -44,7 +44,7 @@ final class SimNode {
 
     private record Place(long pipeline, int stage) {}
 
-    private record Replica(
+    private record Backup(
             long pipeline, LayerRange layers, @Nullable NodeId sender) {}
 
     private static final class Running {
@@ -52,9 +52,11 @@ final class SimNode {
         final Command.ExecuteTask task;
         final End coordinator;
 
-        @Nullable End next;
+        @Nullable
+        End next;
 
-        @Nullable End spare;
+        @Nullable
+        End spare;
 
         final ArrayDeque<Frame> unsent = new ArrayDeque<>();
         long sendsUntilNanos;
@@ -83,7 +85,7 @@ final class SimNode {
     private final Cluster cluster;
     private final Terms terms = new Terms();
     private final Map<Place, Running> stages = new LinkedHashMap<>();
-    private final Map<Replica, Map<Long, List<Long>>> replicas = new HashMap<>();
+    private final Map<Backup, Map<Long, List<Long>>> backups = new HashMap<>();
     private final ArrayDeque<Runnable> queued = new ArrayDeque<>();
     private long busyUntilNanos;
 
@@ -176,7 +178,7 @@ final class SimNode {
     void unload(LayerRange layers) {
         loaded.remove(layers);
         cluster.transfers.cancel(host, layers);
-        replicas.keySet().removeIf(replica -> replica.layers().equals(layers));
+        backups.keySet().removeIf(backup -> backup.layers().equals(layers));
         drop(stage -> stage.task.layers().equals(layers), host + " has dropped layers " + layers);
     }
 
@@ -216,7 +218,7 @@ final class SimNode {
         var held = new HashMap<Long, Integer>();
         if (fresh) {
             NodeId sender = Objects.requireNonNull(task.senders()).copied();
-            model.shelf = replicas.getOrDefault(new Replica(task.pipeline(), task.layers(), sender), Map.of());
+            model.shelf = backups.getOrDefault(new Backup(task.pipeline(), task.layers(), sender), Map.of());
             model.shelf.forEach((session, cache) -> held.put(session, cache.size()));
         }
         int positions = Math.max(
@@ -376,9 +378,9 @@ final class SimNode {
     }
 
     private void replicate(Running stage, SimHost to, End stream) {
-        var replica = new Replica(stage.task.pipeline(), stage.task.layers(), host.id);
+        var backup = new Backup(stage.task.pipeline(), stage.task.layers(), host.id);
         Map<Long, List<Long>> copy = stage.model.copy();
-        stream.send(_ -> to.node().replicas.put(replica, copy));
+        stream.send(_ -> to.node().backups.put(backup, copy));
         host.process().after(Math.max(1500, sizes.answerMillis() / 4), () -> {
             if (!stream.isClosed()) {
                 replicate(stage, to, stream);
@@ -387,7 +389,8 @@ final class SimNode {
     }
 
     /** Null if this node does not run that stage. */
-    @Nullable StageModel stage(long pipeline, int number) {
+    @Nullable
+    StageModel stage(long pipeline, int number) {
         Running stage = stages.get(new Place(pipeline, number));
         return stage == null ? null : stage.model;
     }

@@ -29,7 +29,7 @@ final class AttentionLowering {
     AttentionLowering(GraphBuilder graph) {
         this.graph = graph;
         tensors = graph.tensors;
-        cache = graph.residence.program.cache();
+        cache = graph.buffers.program.cache();
     }
 
     void temper(RowOp.ScaleByPosition op) {
@@ -116,7 +116,7 @@ final class AttentionLowering {
                 rows = tensors.part(rows, 0, rows.shape()); // GPUs fuse a rotation with the write only across a view.
             }
             graph.roots.add(tensors.apply(
-                    Fn.SET_ROWS, graph.residence.cache(part).planes().get(i), rows, cells));
+                    Fn.SET_ROWS, graph.buffers.cache(part).planes().get(i), rows, cells));
         }
     }
 
@@ -169,7 +169,7 @@ final class AttentionLowering {
     }
 
     private void attend(CacheOp.AttendRows op, Tensor mask) {
-        List<Tensor> planes = graph.residence.cache(op.part()).planes();
+        List<Tensor> planes = graph.buffers.cache(op.part()).planes();
         Tensor attended = attend(
                 op,
                 graph.read(op.queries()),
@@ -197,7 +197,7 @@ final class AttentionLowering {
         if (op.scores().sinks() instanceof float[] sinks) {
             tensors.ggml.call(Fn.FLASH_ATTN_EXT_ADD_SINKS, attended, graph.weights.numbers(sinks, sinks.length));
         }
-        if (graph.residence.isOnHost(op.part())) {
+        if (graph.buffers.isOnHost(op.part())) {
             graph.onHost.add(attended);
         }
         return tensors.precise(attended, Fn.FLASH_ATTN_EXT_SET_PREC);

@@ -16,7 +16,7 @@ final class Backend implements AutoCloseable {
     final GgmlDevice device;
     final long address;
     final boolean mapsFiles;
-    final Tenants tenants = new Tenants(this);
+    final DeviceShares shares = new DeviceShares(this);
     private final long limitBytes;
     private final long threadPool;
     private long usedBytes;

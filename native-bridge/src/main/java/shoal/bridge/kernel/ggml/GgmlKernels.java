@@ -96,11 +96,11 @@ public final class GgmlKernels implements Kernels {
         }
     }
 
-    synchronized void release(Residence residence) {
+    synchronized void release(StageBuffers buffers) {
         if (lost == null && !closed) {
             call((_, present) -> {
-                if (residence.host == present) {
-                    residence.close();
+                if (buffers.host == present) {
+                    buffers.close();
                 }
                 return true;
             });
@@ -172,7 +172,7 @@ public final class GgmlKernels implements Kernels {
 
     @Override
     public int layersThatFit(StageProgram program, DeviceMemory following) {
-        return call((device, _) -> new MemoryPlan(program, device.tenants.measure()).layersThatFit(following.bytes()));
+        return call((device, _) -> new MemoryPlan(program, device.shares.measure()).layersThatFit(following.bytes()));
     }
 
     @Override

@@ -36,7 +36,7 @@ public final class GgmlStage implements CompiledStage {
     private final Optional<HostRows> ahead;
 
     private final long cacheRoom;
-    private volatile @Nullable Residence residence;
+    private volatile @Nullable StageBuffers buffers;
     private int losses;
     private int lossesTold;
     private boolean closed;
@@ -55,7 +55,7 @@ public final class GgmlStage implements CompiledStage {
         passes = new Passes(program, kernels.launchFlops());
         try {
             ahead = use(place -> Optional.ofNullable(place.load().ahead()));
-            cacheRoom = use(Residence::cacheRoom);
+            cacheRoom = use(StageBuffers::cacheRoom);
         } catch (RuntimeException failure) {
             close();
             throw failure;
@@ -63,17 +63,17 @@ public final class GgmlStage implements CompiledStage {
     }
 
     /** Runs work on ggml's thread, and again on the CPU if the device cannot finish it. */
-    private synchronized <T> T use(Function<Residence, T> work) {
+    private synchronized <T> T use(Function<StageBuffers, T> work) {
         if (closed) {
             throw new IllegalStateException("the stage is closed");
         }
         return kernels.call((main, host) -> {
-            if (residence == null || residence.host != host) {
+            if (buffers == null || buffers.host != host) {
                 // A failed driver may hold locks, so nothing of it is freed.
-                losses += residence == null ? 0 : 1;
-                residence = new Residence(program, main, host);
+                losses += buffers == null ? 0 : 1;
+                buffers = new StageBuffers(program, main, host);
             }
-            Residence place = residence;
+            StageBuffers place = buffers;
             for (boolean again = false; ; again = true) {
                 try {
                     place.grow(pool -> blocks(pool).end());
@@ -111,12 +111,12 @@ public final class GgmlStage implements CompiledStage {
 
     @Override
     public String placement() {
-        return residence instanceof Residence place ? place.placement() : "";
+        return buffers instanceof StageBuffers place ? place.placement() : "";
     }
 
     @Override
     public boolean isDisplaced() {
-        return residence instanceof Residence place && place.isDisplaced();
+        return buffers instanceof StageBuffers place && place.isDisplaced();
     }
 
     @Override
@@ -126,7 +126,7 @@ public final class GgmlStage implements CompiledStage {
     }
 
     public Counts counts() {
-        return use(Residence::counts);
+        return use(StageBuffers::counts);
     }
 
     @Override
@@ -216,7 +216,7 @@ public final class GgmlStage implements CompiledStage {
         });
     }
 
-    private void retreat(Residence from, DeviceException why, String remedy) {
+    private void retreat(StageBuffers from, DeviceException why, String remedy) {
         LOG.log(System.Logger.Level.WARNING, why.getMessage() + ", so its layers move to the CPU. " + remedy);
         kernels.noteFailure(why);
         from.banish();
@@ -236,7 +236,7 @@ public final class GgmlStage implements CompiledStage {
         return memory.isNative() ? MemorySegment.ofAddress(memory.address()).reinterpret(memory.byteSize()) : memory;
     }
 
-    private void perform(Consumer<Residence> work) {
+    private void perform(Consumer<StageBuffers> work) {
         use(place -> {
             work.accept(place);
             return true;
@@ -272,8 +272,8 @@ public final class GgmlStage implements CompiledStage {
 
     @Override
     public synchronized void close() {
-        Residence place = residence;
-        residence = null;
+        StageBuffers place = buffers;
+        buffers = null;
         closed = true;
         if (place != null) {
             kernels.release(place);

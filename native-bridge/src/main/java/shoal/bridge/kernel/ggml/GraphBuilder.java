@@ -12,7 +12,7 @@ import shoal.codec.gguf.GgmlType;
 
 /** A graph while it is lowered. A program changes its slots in place and a graph does not, so each slot stands for its latest tensor. */
 final class GraphBuilder {
-    final Residence residence;
+    final StageBuffers buffers;
     final Pass.Shape shape;
     final Tensors tensors;
     final GraphInputs inputs;
@@ -24,7 +24,8 @@ final class GraphBuilder {
     final List<Tensor> onHost = new ArrayList<>();
 
     /** How many later tokens each token sees, or null if none does. */
-    @Nullable HostRows ahead;
+    @Nullable
+    HostRows ahead;
 
     /** Where the operation that is being lowered has its constants. The scheduler runs it there. */
     StageWeights weights;
@@ -33,13 +34,13 @@ final class GraphBuilder {
     private final Map<Slot, HostRows> known = new HashMap<>();
     private int rows;
 
-    GraphBuilder(Residence residence, Pass.Shape shape, Tensors tensors, GraphInputs inputs) {
-        this.residence = residence;
+    GraphBuilder(StageBuffers buffers, Pass.Shape shape, Tensors tensors, GraphInputs inputs) {
+        this.buffers = buffers;
         this.shape = shape;
         this.tensors = tensors;
         this.inputs = inputs;
         rows = shape.tokens();
-        weights = residence.weightsOf(0);
+        weights = buffers.weightsOf(0);
     }
 
     int rows() {
@@ -105,7 +106,7 @@ final class GraphBuilder {
     }
 
     Tensor matrix(PreparedWeights matrix, int stacked) {
-        return residence.matrix(weights, matrix, stacked);
+        return buffers.matrix(weights, matrix, stacked);
     }
 
     Tensor linear(PreparedWeights matrix, float @Nullable [] bias, Tensor in) {

@@ -75,7 +75,7 @@ final class Lowering {
 
     private void lower(List<Op> operations, int first) {
         for (int i = 0; i < operations.size(); i++) {
-            graph.weights = graph.residence.weightsOf(first + i);
+            graph.weights = graph.buffers.weightsOf(first + i);
             lower(operations.get(i));
         }
     }

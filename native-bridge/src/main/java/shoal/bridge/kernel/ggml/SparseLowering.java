@@ -35,7 +35,7 @@ final class SparseLowering {
         this.states = states;
         this.attention = attention;
         tensors = graph.tensors;
-        cache = graph.residence.program.cache();
+        cache = graph.buffers.program.cache();
     }
 
     /** Tokens that end no block get some block's row, which is overwritten before anything sees it. */
@@ -188,7 +188,7 @@ final class SparseLowering {
     private Tensor gather(int index, Pass.Range run, int count, int window) {
         CachePart part = cache.part(index);
         return tensors.rows(
-                graph.residence.cache(index).planes().getFirst(),
+                graph.buffers.cache(index).planes().getFirst(),
                 graph.inputs.integers(List.of(part.inLayer(0), run, count, window), GgmlType.I32, count, (pass, i) -> {
                     Pass.Token first = pass.tokens().get(run.first());
                     int position =
@@ -246,7 +246,7 @@ final class SparseLowering {
             return ids.integer(pass.batch(), token.row() - back, 0);
         }
         float[] ring = new float[cache.part(op.part()).size()];
-        graph.residence.cache(op.part()).copy(first.stateBefore(), MemorySegment.ofArray(ring), false);
+        graph.buffers.cache(op.part()).copy(first.stateBefore(), MemorySegment.ofArray(ring), false);
         return (int) ring[(token.position() - back) % ring.length];
     }
 }

@@ -22,7 +22,7 @@ final class StageGraph implements AutoCloseable {
     /** For so many tokens, the experts in the host's memory are copied to the device, all of them. */
     private static final int WORTH_COPYING_EXPERTS = 256;
 
-    private final Residence residence;
+    private final StageBuffers buffers;
     private final Ggml ggml;
     private final Tensors tensors;
     private final GraphInputs inputs;
@@ -32,10 +32,10 @@ final class StageGraph implements AutoCloseable {
     private final long graph;
     private long scheduler;
 
-    StageGraph(Residence residence, Pass.Shape shape) {
-        this.residence = residence;
-        ggml = residence.main().ggml;
-        StageProgram program = residence.program;
+    StageGraph(StageBuffers buffers, Pass.Shape shape) {
+        this.buffers = buffers;
+        ggml = buffers.main().ggml;
+        StageProgram program = buffers.program;
         // Memory that is never touched costs nothing, so the bound is generous.
         tensors = new Tensors(
                 ggml,
@@ -43,10 +43,10 @@ final class StageGraph implements AutoCloseable {
                         + program.body().stream()
                                 .mapToInt(op -> mostTensors(op, shape))
                                 .sum());
-        inputs = new GraphInputs(residence.main(), tensors);
-        builder = new GraphBuilder(residence, shape, tensors, inputs);
+        inputs = new GraphInputs(buffers.main(), tensors);
+        builder = new GraphBuilder(buffers, shape, tensors, inputs);
         results = new Lowering(builder).lower(program);
-        size = tensors.count() + 2 * residence.constants();
+        size = tensors.count() + 2 * buffers.constants();
         graph = ggml.call(Fn.NEW_GRAPH_CUSTOM, tensors.address, size, false);
         builder.roots.forEach(root -> ggml.call(Fn.BUILD_FORWARD_EXPAND, graph, root));
     }
@@ -66,7 +66,7 @@ final class StageGraph implements AutoCloseable {
     /** Gives the tensors their memory. */
     void allocate() {
         inputs.allocate();
-        long[] backends = LongStream.of(residence.main().address, residence.host.address)
+        long[] backends = LongStream.of(buffers.main().address, buffers.host.address)
                 .distinct()
                 .toArray();
         try (Arena arena = Arena.ofConfined()) {
@@ -80,9 +80,9 @@ final class StageGraph implements AutoCloseable {
                     builder.shape.tokens() >= WORTH_COPYING_EXPERTS);
         }
         builder.onHost.forEach(
-                node -> ggml.call(Fn.BACKEND_SCHED_SET_TENSOR_BACKEND, scheduler, node, residence.host.address));
+                node -> ggml.call(Fn.BACKEND_SCHED_SET_TENSOR_BACKEND, scheduler, node, buffers.host.address));
         if (ggml.call(Fn.BACKEND_SCHED_ALLOC_GRAPH, scheduler, graph) == 0) {
-            throw residence.main().full();
+            throw buffers.main().full();
         }
     }
 
@@ -111,7 +111,8 @@ final class StageGraph implements AutoCloseable {
         }
     }
 
-    @Nullable HostRows ahead() {
+    @Nullable
+    HostRows ahead() {
         return builder.ahead;
     }
 
@@ -128,7 +129,7 @@ final class StageGraph implements AutoCloseable {
     List<String> unsupported() {
         return IntStream.range(0, nodes())
                 .mapToLong(i -> ggml.call(Fn.GRAPH_NODE, graph, i))
-                .filter(node -> !residence.main().device.supports(node))
+                .filter(node -> !buffers.main().device.supports(node))
                 .mapToObj(node -> ggml.text(Fn.OP_DESC, node))
                 .distinct()
                 .toList();

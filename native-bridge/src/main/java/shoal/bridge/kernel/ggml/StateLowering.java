@@ -78,7 +78,7 @@ final class StateLowering {
     }
 
     private Tensor states(int part) {
-        return graph.residence.cache(part).planes().getFirst();
+        return graph.buffers.cache(part).planes().getFirst();
     }
 
     /** The rows of the state before a run, or after it, from the oldest on. */

@@ -15,10 +15,10 @@ import org.junit.jupiter.api.Test;
 import shoal.bridge.SharedData;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.kernel.ggml.DeviceSharesTest;
 import shoal.bridge.kernel.ggml.GgmlBuilds;
 import shoal.bridge.kernel.ggml.GgmlKernels;
 import shoal.bridge.kernel.ggml.GgmlStage;
-import shoal.bridge.kernel.ggml.TenantsTest;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.EmbeddingChain;
 import shoal.bridge.model.ModelFile;
@@ -72,7 +72,7 @@ class GgmlVulkanTest {
             }
         }
         whatDoesNotFitRunsOnTheCpu();
-        TenantsTest.takeTurns(GgmlBuilds.VULKAN, "arch/qwen3", 5e-2f);
+        DeviceSharesTest.takeTurns(GgmlBuilds.VULKAN, "arch/qwen3", 5e-2f);
         assertArrayEquals(logits(false), logits(true));
         assertTrue(passed);
     }

@@ -1,6 +1,5 @@
 package shoal.verticles.cli;
 
-import shoal.verticles.cli.swarm.AdminCommand;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +40,7 @@ import shoal.verticles.cli.model.QuantizeCommand;
 import shoal.verticles.cli.model.RunCommand;
 import shoal.verticles.cli.model.SplitCommand;
 import shoal.verticles.cli.model.TokenizeCommand;
+import shoal.verticles.cli.swarm.AdminCommand;
 import shoal.verticles.cli.swarm.ConfigCommand;
 import shoal.verticles.cli.swarm.DoctorCommand;
 import shoal.verticles.cli.swarm.DownCommand;
@@ -104,7 +104,7 @@ final class ShoalCommand implements Runnable {
                             entry("invite", InviteCommand.class),
                             entry("members", MembersCommand.class),
                             entry("remove", RemoveCommand.class),
- entry("admin", AdminCommand.class),
+                            entry("admin", AdminCommand.class),
                             entry("leave", LeaveCommand.class),
                             entry("plan", PlanCommand.class),
                             entry("doctor", DoctorCommand.class),

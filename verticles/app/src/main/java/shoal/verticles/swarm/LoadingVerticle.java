@@ -14,7 +14,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
-import shoal.codec.member.Roster;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.Inventory;
@@ -91,12 +90,7 @@ final class LoadingVerticle extends VerticleBase {
 
     /** It runs on the thread of the change, so that no later request finds the picture without it. */
     private synchronized void look() {
-        Roster roster = book.roster();
-        var listed = new Inventory(
-                roster.members(),
-                book.isOwner(),
-                roster.charter().isPrivate(),
-                book.models().all());
+        Inventory listed = book.inventory();
         if (!listed.equals(inventory)) {
             inventory = listed;
             feed(listed);

@@ -15,6 +15,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
+import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.ModelsVerticle;
@@ -48,7 +49,13 @@ public final class MemberMachine implements AutoCloseable {
         boolean reachable =
                 book.roster().member(book.machine()).filter(Member::reachable).isPresent();
         RoleProcess process = machine.start(
-                reader -> reader.option("the roster", "bootstrap", bootstraps(Stream.concat(Stream.of(book.owner()), book.administrators().stream().filter(id -> !id.equals(book.machine()))).distinct()))
+                reader -> reader.option(
+                                "the roster",
+                                "bootstrap",
+                                bootstraps(Stream.concat(
+                                                Stream.of(book.owner()),
+                                                book.administrators().stream().filter(id -> !id.equals(book.machine())))
+                                        .distinct()))
                         .set("relay.serve="
                                 + Objects.requireNonNullElse(shared.relay().serve(), reachable)),
                 (_, reader) -> {
@@ -58,8 +65,15 @@ public final class MemberMachine implements AutoCloseable {
                 listener.andThen(bus -> bus.listen(Addresses.MIRRORED, _ -> mirrored.run())));
         RoleProcess.Running node = process.running();
         String page = machine.page();
-        node.deploy(new ModelsVerticle(node.peers(), node.bus(), node.profile(), node.store(), book));
-        node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page, settings.software()), departure, started));
+        node.deploy(new ModelsVerticle(
+                node.peers(),
+                node.bus(),
+                node.profile(),
+                node.store(),
+                book,
+                StageHost.memoryBytes(node.profile().compute())));
+        node.deploy(
+                new OrderDesk(node, book, new SwarmView(node, book, page, settings.software()), departure, started));
         addresses.start();
         return page;
     }

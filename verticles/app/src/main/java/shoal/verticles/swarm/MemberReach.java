@@ -61,7 +61,9 @@ final class MemberReach implements AddressWatch.Listener {
             searches = 0;
             nextSearchNanos = System.nanoTime();
         } else if (System.nanoTime() - nextSearchNanos >= 0) {
-            List<NodeId> successors = Stream.concat(book.administrators().stream(), book.roster().successors().limit(SOUGHT_SUCCESSORS).map(Member::id))
+            List<NodeId> successors = Stream.concat(
+                            book.administrators().stream(),
+                            book.roster().successors().limit(SOUGHT_SUCCESSORS).map(Member::id))
                     .distinct()
                     .toList();
             if (searches == 0 && successors.contains(book.machine())) {

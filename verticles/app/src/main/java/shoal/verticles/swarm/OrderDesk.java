@@ -1,7 +1,5 @@
 package shoal.verticles.swarm;
 
-import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
@@ -13,17 +11,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.membership.Administrator;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -89,12 +89,26 @@ final class OrderDesk extends VerticleBase {
                         new Administrator(book)
                                 .remove(order.path("member").asString())
                                 .name()));
-            case "appoint" -> vertx.executeBlocking(() -> answer.put("name", new Administrator(book).appoint(order.path("member").asString()).name()));
-            case "dismiss" -> vertx.executeBlocking(() -> answer.put("name", new Administrator(book).dismiss(order.path("member").asString()).name()));
-            case "configure" -> vertx.executeBlocking(() -> {
-                new Administrator(book).configure(order.path("key").asString(), order.path("value").toString());
-                return answer;
-            });
+            case "appoint" ->
+                vertx.executeBlocking(() -> answer.put(
+                        "name",
+                        new Administrator(book)
+                                .appoint(order.path("member").asString())
+                                .name()));
+            case "dismiss" ->
+                vertx.executeBlocking(() -> answer.put(
+                        "name",
+                        new Administrator(book)
+                                .dismiss(order.path("member").asString())
+                                .name()));
+            case "configure" ->
+                vertx.executeBlocking(() -> {
+                    new Administrator(book)
+                            .configure(
+                                    order.path("key").asString(),
+                                    order.path("value").toString());
+                    return answer;
+                });
             case "leave" -> leave().map(told -> answer.put("owner_told", told));
             default ->
                 Future.failedFuture(
@@ -134,7 +148,8 @@ final class OrderDesk extends VerticleBase {
                         right,
                         Duration.ofSeconds(order.path("seconds").asLong()),
                         order.path("uses").asInt(),
-                        mayCoordinate, node.peers().advertised());
+                        mayCoordinate,
+                        node.peers().advertised());
         return answer.put("code", code.text())
                 .put("id", Hash256.sha256(code.ticket().duplicate()).toShortHex())
                 .put("may_coordinate", mayCoordinate);
@@ -163,9 +178,12 @@ final class OrderDesk extends VerticleBase {
     private Future<?> tellLeaving() {
         Future<Frame> told = Future.failedFuture("no administrator answers");
         for (NodeId id : book.administrators()) {
-            told = id.equals(book.machine()) ? told : told.recover(_ -> node.peers().connect(id)
-                    .compose(peer -> peer.ask(StreamKind.MEMBERS, MembershipVerticle.LEAVING, OWNER_TIMEOUT))
-                    .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
+            told = id.equals(book.machine())
+                    ? told
+                    : told.recover(_ -> node.peers()
+                            .connect(id)
+                            .compose(peer -> peer.ask(StreamKind.MEMBERS, MembershipVerticle.LEAVING, OWNER_TIMEOUT))
+                            .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
         }
         return told;
     }

@@ -1,6 +1,5 @@
 package shoal.verticles.swarm;
 
-import shoal.codec.wire.Right;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,16 +16,18 @@ import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.models.SwarmModel;
+import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.link.LinkVerticle;
-import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.ModelsVerticle;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.StoredFile;
@@ -113,12 +114,19 @@ public final class OwnerMachine implements AutoCloseable {
                         coordinations,
                         this::restoreDamaged)
                 .running();
+        requireMembership();
         watch.start();
         for (ArrivingFile file : coming) {
             var completion = new LinkVerticle.Completion(LAYERS_FIRST, whole -> arrived.accept(file, whole.path()));
             node.deploy(new LinkVerticle(node.bus(), List.of(file.link()), completion));
         }
-        node.deploy(new ModelsVerticle(node.peers(), node.bus(), node.profile(), node.store(), book));
+        node.deploy(new ModelsVerticle(
+                node.peers(),
+                node.bus(),
+                node.profile(),
+                node.store(),
+                book,
+                StageHost.memoryBytes(node.profile().compute())));
         view = new SwarmView(node, book, page(), settings.software());
         node.deploy(new OrderDesk(node, book, view, new Departure(), started));
     }
@@ -205,12 +213,21 @@ public final class OwnerMachine implements AutoCloseable {
         machine.onPipeline(_ -> listener.run());
     }
 
-    /** Returns when another administrator has removed this machine. */
+    /** Returns only by a failure, or if another administrator removes this machine. */
     public void run() throws IOException, InterruptedException {
-        while (book.right() != Right.GUEST) {
+        while (true) {
+            requireMembership();
             machine.awaitChange(Duration.ofDays(1));
         }
-        book.end();
+    }
+
+    private void requireMembership() throws IOException {
+        if (book.right() == Right.GUEST) {
+            book.end();
+            throw new IOException(
+                    "an administrator of \"" + book.roster().charter().name()
+                            + "\" has removed this machine. It can join again with a new invitation.");
+        }
     }
 
     /** Lets the command go on that has started this machine in the background. */

@@ -16,8 +16,8 @@ import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.lan.PortMapping;
 import shoal.verticles.launcher.OwnAddresses;
-import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Reach;
 
 /** Keeps the owner's machine reachable: its present addresses stand in the roster and in mDNS, and the router forwards its port. */

@@ -61,7 +61,11 @@ public final class SwarmView {
                     .put("name", member.name())
                     .put("id", member.id().toHex())
                     .put("administrator", book.administration().administrators().contains(member))
-                    .put("version", member.id().equals(book.machine()) ? software.replaceFirst("^shoal ", "") : book.versions().of(member.id()))
+                    .put(
+                            "version",
+                            member.id().equals(book.machine())
+                                    ? software.replaceFirst("^shoal ", "")
+                                    : book.versions().of(member.id()))
                     .put("must_upgrade", book.toUpgrade().contains(member))
                     .put(
                             "role",

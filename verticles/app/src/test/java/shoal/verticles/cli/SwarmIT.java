@@ -226,7 +226,7 @@ final class SwarmIT {
         String tooLittle = member.send(poor, request("LOAD_SHARD", "{\"shard_id\":0}"))
                 .path("error")
                 .asString();
-        assertTrue(tooLittle.contains("this node has 1,000 left of 1,000. Use more shards"), tooLittle);
+        assertTrue(tooLittle.contains("this machine has 1 kB left of 1 kB. Add a machine"), tooLittle);
 
         JsonNode generated = member.send(
                 coordinator,

@@ -30,8 +30,8 @@ import shoal.codec.wire.Right;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.SampleContacts;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.swarm.RoleStores;
 import tools.jackson.databind.json.JsonMapper;
 

@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 
 /** Which files go when there is not enough room for another: those used longest ago, never one that is pinned or in use. */
@@ -39,12 +40,12 @@ final class Eviction {
         if (held - freeable + wantedBytes > quota) {
             throw new IOException(String.format(
                     Locale.ROOT,
-                    "%s needs %,d bytes, store.quotaBytes is %,d, and %,d of them are pinned or in use. "
+                    "%s needs %s, store.quotaBytes is %s, and %s of that is pinned or in use. "
                             + "Raise the quota, or unpin something (shoal ls shows what).",
                     name,
-                    wantedBytes,
-                    quota,
-                    held - freeable));
+                    ByteSize.text(wantedBytes),
+                    ByteSize.text(quota),
+                    ByteSize.text(held - freeable)));
         }
         var going = new ArrayList<StoreEntry>();
         for (StoreEntry entry : candidates) {

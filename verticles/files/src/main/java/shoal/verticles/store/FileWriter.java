@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Stream;
+import shoal.codec.base.ByteSize;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.disk.BusyFiles;
 
@@ -133,20 +134,16 @@ public final class FileWriter {
         if (needed > Math.max(reserved == 0 ? Long.MIN_VALUE : 0, found - promised - reserved)) {
             throw new IOException(String.format(
                     Locale.ROOT,
-                    "%s needs %,d bytes in %s, which has %,d free%s%s. Make room there or choose another directory.",
+                    "%s needs %s in %s, which has %s free%s%s. Make room there or choose another directory.",
                     what,
-                    needed,
+                    ByteSize.text(needed),
                     directory,
-                    found,
-                    promised == 0
-                            ? ""
-                            : String.format(Locale.ROOT, ", and %,d of them are for files that are coming", promised),
+                    ByteSize.text(found),
+                    promised == 0 ? "" : ", and " + ByteSize.text(promised) + " of that is for files that are coming",
                     reserved == 0
                             ? ""
-                            : String.format(
-                                    Locale.ROOT,
-                                    "; %,d stay free unless shoal config set disk says how much it may take",
-                                    reserved)));
+                            : "; " + ByteSize.text(reserved)
+                                    + " stay free unless shoal config set disk says how much it may take"));
         }
     }
 }

@@ -49,6 +49,9 @@ public final class Integrity {
     /** The files in use that other programs may write to, as they looked last. */
     private final Map<StoreEntry, Fingerprint> exposed = new ConcurrentHashMap<>();
 
+    /** Those of them that a background check has found written over, before {@link #findOverwritten} came to look. */
+    private final Set<Hash256> overwritten = ConcurrentHashMap.newKeySet();
+
     private volatile Runnable dueListener = () -> {};
 
     Integrity(ShardStore store, FileHasher hasher, StoreNotes notes) {
@@ -114,6 +117,7 @@ public final class Integrity {
         synchronized (entry) {
             entry.used.or(pieces.toBitSet());
             entry.usedAs = usedAs;
+            overwritten.remove(usedAs);
             if (isForeign && entry.fingerprint != null) {
                 exposed.putIfAbsent(entry, entry.fingerprint);
             }
@@ -153,6 +157,8 @@ public final class Integrity {
                 exposed.remove(entry); // A mapping keeps the bytes of a file that was moved or deleted.
             }
         });
+        found.addAll(overwritten);
+        overwritten.removeAll(found);
         return found;
     }
 
@@ -284,6 +290,9 @@ public final class Integrity {
             entry.verified.andNot(wrong);
             entry.checked.andNot(wrong);
             if (damage.wasInUse()) {
+                if (exposed.containsKey(entry) && !entry.isUnchanged()) {
+                    overwritten.add(entry.usedAs);
+                }
                 losses.incrementAndGet();
                 entry.used.clear(); // All its users start again.
                 entry.due.clear();

@@ -264,4 +264,18 @@ class RottenFileTest {
             assertEquals(Set.of(), integrity.findOverwritten());
         }
     }
+
+    @Test
+    void anOverwrittenFileIsFoundAlsoIfTheBackgroundCheckCameFirst() throws IOException {
+        try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
+            StoredFile file = store.adopt(usersCopy);
+            store.hold(file.piecesRoot(), "a stage");
+            store.integrity().use(file.piecesRoot(), file.verified());
+            Files.write(usersCopy, Arrays.copyOf(bytes, IN_FIRST_LAYERS));
+            store.sweep();
+            assertTrue(store.integrity().checkUnchecked());
+            assertEquals(Set.of(file.piecesRoot()), store.integrity().findOverwritten());
+            assertEquals(Set.of(), store.integrity().findOverwritten());
+        }
+    }
 }

@@ -525,7 +525,7 @@ class ShardStoreTest {
         ShardStore store = open();
         IOException full = assertThrows(IOException.class, () -> store.begin(metainfo, 1L << 60));
         assertTrue(
-                full.getMessage().matches("a.gguf needs [0-9,]+ bytes in .*, which has [0-9,]+ free.*"),
+                full.getMessage().matches("a.gguf needs [0-9.]+ [kMG]B in .*, which has [0-9.]+ [kMG]B free.*"),
                 full::getMessage);
         assertTrue(store.list().isEmpty());
     }
@@ -541,7 +541,7 @@ class ShardStoreTest {
         store.begin(first, free / 4 * 3);
         IOException full = assertThrows(IOException.class, () -> store.begin(second, free / 2));
         assertTrue(
-                full.getMessage().matches(".* free, and [0-9,]+ of them are for files that are coming\\. .*"),
+                full.getMessage().matches(".* free, and [0-9.]+ [kMG]B of that is for files that are coming\\. .*"),
                 full::getMessage);
         store.release(first.piecesRoot(), "fetching");
         store.begin(second, free / 2);
@@ -749,7 +749,7 @@ class ShardStoreTest {
         Metainfo large = metainfo("large.gguf", randomBytes(8 * PIECE));
         IOException full = assertThrows(IOException.class, () -> store.begin(large));
         assertTrue(
-                full.getMessage().contains("store.quotaBytes is 851,968, and 393,217 of them are pinned or in use"),
+                full.getMessage().contains("store.quotaBytes is 852 kB, and 394 kB of that is pinned or in use"),
                 full::getMessage);
         assertEquals(List.of("older.gguf"), removed, "nothing is evicted in vain");
         store.release(used.piecesRoot(), "layers 0-3");
@@ -770,7 +770,7 @@ class ShardStoreTest {
         store.write(first.piecesRoot(), 0, piece(bytes, 0));
         store.hold(second.piecesRoot(), "fetching");
         IOException full = assertThrows(IOException.class, () -> store.begin(second));
-        assertTrue(full.getMessage().contains("655,360, and 393,216 of them are pinned or in use"), full::getMessage);
+        assertTrue(full.getMessage().contains("656 kB, and 394 kB of that is pinned or in use"), full::getMessage);
         store.begin(first, 4 * PIECE); // goes on with a part of it
         store.begin(second);
         assertThrows(IOException.class, () -> store.begin(first));

@@ -1,12 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.verticles.peer.PeerConnection;
-import shoal.codec.member.NotAdmittedException;
-import shoal.codec.wire.Feature;
-import shoal.codec.base.Endpoint;
-import java.util.stream.Collectors;
-import shoal.codec.member.Administration;
-import shoal.codec.member.Act;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
@@ -15,16 +8,23 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.member.Act;
+import shoal.codec.member.Administration;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Invitation;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Ledger;
 import shoal.codec.member.Member;
+import shoal.codec.member.NotAdmittedException;
 import shoal.codec.member.Roster;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
+import shoal.verticles.peer.PeerConnection;
 
 /** What only the owner and the other administrators can do, since it takes their keys. Each method blocks for the disk. */
 public final class Administrator {
@@ -34,9 +34,13 @@ public final class Administrator {
 
     public Administrator(SwarmBook book) {
         if (!book.isAdministrator()) {
-            String names = book.administration().administrators().stream().map(Member::name).collect(Collectors.joining(" or "));
-            throw new IllegalStateException("only the owner " + (book.administration().hasActs() ? "or an administrator " : "") + "of \""
-                    + book.roster().charter().name() + "\" can do that" + (names.isEmpty() ? ", and none is left." : ": run it on " + names + ". If that is lost for good:")
+            String names = book.administration().administrators().stream()
+                    .map(Member::name)
+                    .collect(Collectors.joining(" or "));
+            throw new IllegalStateException("only the owner "
+                    + (book.administration().hasActs() ? "or an administrator " : "") + "of \""
+                    + book.roster().charter().name() + "\" can do that"
+                    + (names.isEmpty() ? ", and none is left." : ": run it on " + names + ". If that is lost for good:")
                     + " shoal up --successor");
         }
         this.book = book;
@@ -48,7 +52,8 @@ public final class Administrator {
     }
 
     /** @param own this machine's addresses. The owner's stand in the roster */
-    public InvitationCode invite(Right right, Duration valid, int uses, boolean mayCoordinate, List<Endpoint> own) throws IOException {
+    public InvitationCode invite(Right right, Duration valid, int uses, boolean mayCoordinate, List<Endpoint> own)
+            throws IOException {
         byte[] ticket = new byte[InvitationCode.TICKET_BYTES];
         RANDOM.nextBytes(ticket);
         long now = book.clock().instant().getEpochSecond();
@@ -76,7 +81,9 @@ public final class Administrator {
     public void withdraw(Set<Hash256> tickets) throws IOException {
         synchronized (book) {
             book.decide(
-book.administration(), book.ledger().withdraw(
+                    book.administration(),
+                    book.ledger()
+                            .withdraw(
                                     entry -> tickets.contains(entry.invitation().ticket())));
         }
     }
@@ -110,15 +117,27 @@ book.administration(), book.ledger().withdraw(
                     .filter(entry -> entry.invitation().ticket().equals(ticket))
                     .forEach(entry -> Invitation.open(entry.signed(), book.machine()));
             Ledger.Redeemed redeemed = book.ledger()
-                    .redeem(wish, applicant.id(), !applicant.has(Feature.TAKEOVER), book.roster(), book.clock().instant().getEpochSecond(), RANDOM.nextLong());
+                    .redeem(
+                            wish,
+                            applicant.id(),
+                            !applicant.has(Feature.TAKEOVER),
+                            book.roster(),
+                            book.clock().instant().getEpochSecond(),
+                            RANDOM.nextLong());
             if (!redeemed.roster().equals(book.roster())) {
                 if (byActs && !applicant.has(Feature.ADMINISTRATORS)) {
-                    throw new NotAdmittedException("this swarm has administrators, which needs Shoal 0.4 or later. Update Shoal on this machine.");
+                    throw new NotAdmittedException(
+                            "this swarm has administrators, which needs Shoal 0.4 or later. Update Shoal on this machine.");
                 }
                 if (book.administration().isAdministrator(applicant.id())) {
                     throw new NotAdmittedException("this machine is an administrator of the swarm.");
                 }
-                book.decide(byActs ? act(new Act.Admit(redeemed.roster().member(applicant.id()).orElseThrow())) : signed(redeemed.roster()), redeemed.ledger());
+                book.decide(
+                        byActs
+                                ? act(new Act.Admit(
+                                        redeemed.roster().member(applicant.id()).orElseThrow()))
+                                : signed(redeemed.roster()),
+                        redeemed.ledger());
             }
             book.versions().note(applicant);
             return new Frame.Admitted(redeemed.membership().sign(book.key()).toBytes(), book.news());
@@ -153,7 +172,9 @@ book.administration(), book.ledger().withdraw(
     }
 
     private Administration without(Member member) {
-        return book.administration().hasActs() ? act(book.administration().removal(member, false)) : signed(book.roster().without(member));
+        return book.administration().hasActs()
+                ? act(book.administration().removal(member, false))
+                : signed(book.roster().without(member));
     }
 
     /** @throws IllegalArgumentException with cause and remedy */
@@ -164,11 +185,14 @@ book.administration(), book.ledger().withdraw(
                 return member;
             }
             if (book.administration().wasDismissed(member)) {
-                throw new IllegalArgumentException(member.name() + " has been an administrator before. Let it leave and join again first.");
+                throw new IllegalArgumentException(
+                        member.name() + " has been an administrator before. Let it leave and join again first.");
             }
             if (!book.toUpgrade().isEmpty()) {
-                throw new IllegalArgumentException("administrators need Shoal 0.4 or later on every machine. Upgrade and start "
-                        + book.toUpgrade().stream().map(Member::name).collect(Collectors.joining(", ")) + ", or remove what is gone for good.");
+                throw new IllegalArgumentException(
+                        "administrators need Shoal 0.4 or later on every machine. Upgrade and start "
+                                + book.toUpgrade().stream().map(Member::name).collect(Collectors.joining(", "))
+                                + ", or remove what is gone for good.");
             }
             book.decide(act(book.administration().appointment(member)), book.ledger());
             return member;
@@ -183,10 +207,13 @@ book.administration(), book.ledger().withdraw(
                 throw new IllegalArgumentException(member.name() + " is no administrator. shoal members lists them.");
             }
             if (book.administration().hasOwner() && member.equals(book.roster().owner())) {
-                throw new IllegalArgumentException(member.name() + " owns the swarm, and stays an administrator until it is removed: shoal remove " + member.name());
+                throw new IllegalArgumentException(
+                        member.name() + " owns the swarm, and stays an administrator until it is removed: shoal remove "
+                                + member.name());
             }
             if (book.administrators().size() == 1) {
-                throw new IllegalArgumentException(member.name() + " is the last administrator. Add another first: shoal admin add MEMBER");
+                throw new IllegalArgumentException(
+                        member.name() + " is the last administrator. Add another first: shoal admin add MEMBER");
             }
             book.decide(act(book.administration().removal(member, true)), book.ledger());
             return member;
@@ -203,7 +230,9 @@ book.administration(), book.ledger().withdraw(
     private Member named(String typed) {
         List<Member> meant = book.roster().named(typed);
         if (meant.size() != 1) {
-            throw new IllegalArgumentException((meant.isEmpty() ? "no member is called '" : "several members' ids begin with '") + typed + "'. The names are listed by: shoal members");
+            throw new IllegalArgumentException(
+                    (meant.isEmpty() ? "no member is called '" : "several members' ids begin with '") + typed
+                            + "'. The names are listed by: shoal members");
         }
         return meant.getFirst();
     }

@@ -1,21 +1,22 @@
 package shoal.verticles.membership;
 
-import java.util.TreeMap;
-import shoal.verticles.peer.PeerConnection;
-import java.nio.file.Path;
-import shoal.codec.base.NodeId;
-import java.util.Map;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
-import java.util.List;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.core.JacksonException;
 import java.io.IOException;
 import java.nio.file.Files;
-import shoal.codec.wire.Feature;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Feature;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.peer.PeerConnection;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.json.JsonMapper;
+
 /** The release that each member ran when this machine last met it. Reading never blocks, and any thread may. */
 public final class MemberVersions {
     private static final Logger LOG = LoggerFactory.getLogger(MemberVersions.class);
@@ -32,7 +33,9 @@ public final class MemberVersions {
     MemberVersions(Path store) {
         file = store.resolve("versions.json");
         try {
-            JsonMapper.shared().readTree(Files.readAllBytes(file)).forEachEntry((id, version) -> byMachine.put(id, version.asString("")));
+            JsonMapper.shared()
+                    .readTree(Files.readAllBytes(file))
+                    .forEachEntry((id, version) -> byMachine.put(id, version.asString("")));
         } catch (IOException | JacksonException none) {
             LOG.debug("no member's version is known yet: {}", none.toString());
         }

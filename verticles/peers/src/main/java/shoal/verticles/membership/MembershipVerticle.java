@@ -1,8 +1,5 @@
 package shoal.verticles.membership;
 
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import java.util.concurrent.Executors;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.eventbus.ReplyException;
@@ -12,7 +9,10 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
@@ -106,7 +106,10 @@ public final class MembershipVerticle extends VerticleBase {
     }
 
     private void noteVersion(PeerConnection peer) {
-        if (peer.role() != Role.CLIENT && peer.right() != Right.GUEST && !peer.id().equals(book.machine()) && peer.has(Feature.MEMBERS)) {
+        if (peer.role() != Role.CLIENT
+                && peer.right() != Right.GUEST
+                && !peer.id().equals(book.machine())
+                && peer.has(Feature.MEMBERS)) {
             vertx.executeBlocking(Executors.callable(() -> book.versions().note(peer)));
         }
     }
@@ -191,7 +194,7 @@ public final class MembershipVerticle extends VerticleBase {
             unanswered.add(id);
             peers.connect(id)
                     .onSuccess(_ -> unanswered.remove(id))
-                    .compose(this::exchange, failure -> id.equals(book.owner()) || isRefusal(failure) ? callAsGuest(id) : Future.failedFuture(failure))
+                    .compose(this::exchange, _ -> callAsGuest(id))
                     .onComplete(_ -> calling.remove(id));
         }
     }
@@ -202,28 +205,35 @@ public final class MembershipVerticle extends VerticleBase {
 
     /** One of the two may lack the acts that admit the other, or that remove it. Those prove themselves, so they can pass between guests. */
     private Future<Void> callAsGuest(NodeId id) {
-        List<Endpoint> addresses = id.equals(book.owner()) ? book.roster().charter().addresses() : book.roster().member(id).map(Member::addresses).orElse(List.of());
-        return peers.connectAsGuest(id.hash().toBytes(), addresses).compose(peer -> (peer.has(Feature.ADMINISTRATORS) ? tellRecords(peer) : Future.succeededFuture())
-                .transform(_ -> id.equals(book.owner()) && !book.administration().hasActs() ? askWhetherRemoved(peer) : Future.succeededFuture())
-                .onComplete(_ -> peer.close()));
+        List<Endpoint> addresses = id.equals(book.owner())
+                ? book.roster().charter().addresses()
+                : book.roster().member(id).map(Member::addresses).orElse(List.of());
+        return peers.connectAsGuest(id.hash().toBytes(), addresses)
+                .compose(peer -> exchange(peer, book.credentials())
+                        .transform(_ -> id.equals(book.owner())
+                                        && !book.administration().hasActs()
+                                ? askWhetherRemoved(peer)
+                                : Future.succeededFuture())
+                        .onComplete(_ -> peer.close()));
     }
 
     /** Any process at the owner's address could refuse a hello. On a guest's connection the owner's key is proven before it answers. */
     private Future<Void> askWhetherRemoved(PeerConnection owner) {
-        return owner.ask(StreamKind.MEMBERS, STANDING, ASK_TIMEOUT).transform(answer -> isRefusal(answer.cause())
-                ? vertx.executeBlocking(() -> {
-                    book.end();
-                    return null;
-                })
-                : Future.succeededFuture());
+        return owner.ask(StreamKind.MEMBERS, STANDING, ASK_TIMEOUT)
+                .transform(answer -> isRefusal(answer.cause())
+                        ? vertx.executeBlocking(() -> {
+                            book.end();
+                            return null;
+                        })
+                        : Future.succeededFuture());
     }
 
     private Future<Void> exchange(PeerConnection peer) {
-        return peer.has(Feature.MEMBERS) ? tellRecords(peer) : Future.succeededFuture();
+        return peer.has(Feature.MEMBERS) ? exchange(peer, book.news()) : Future.succeededFuture();
     }
 
-    private Future<Void> tellRecords(PeerConnection peer) {
-        return peer.ask(StreamKind.MEMBERS, book.news(), ASK_TIMEOUT)
+    private Future<Void> exchange(PeerConnection peer, Frame.RosterNews own) {
+        return peer.ask(StreamKind.MEMBERS, own, ASK_TIMEOUT)
                 .compose(answer -> vertx.<Void>executeBlocking(
                         () -> {
                             book.consider((Frame.RosterNews) answer, peer.right());
@@ -259,9 +269,12 @@ public final class MembershipVerticle extends VerticleBase {
                 book.consider(news, peer.right());
                 return book.news();
             }
-            case Frame.Redeem _ -> throw new NotAdmittedException("the machine that made the invitation is no administrator any more. Ask for another.");
+            case Frame.Redeem _ ->
+                throw new NotAdmittedException(
+                        "the machine that made the invitation is no administrator any more. Ask for another.");
             case Frame.RosterNews news -> {
-                return book.considerGuest(news, peer.id()).orElseThrow(() -> new NotAdmittedException("the roster is told to members alone."));
+                return book.considerGuest(news, peer.id())
+                        .orElseThrow(() -> new NotAdmittedException("the roster is told to members alone."));
             }
             case Frame.Order order
             when book.isAdministrator() && peer.right() != Right.GUEST && order.equals(LEAVING) -> {

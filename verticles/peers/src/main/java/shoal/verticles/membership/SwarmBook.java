@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.member.SwarmRecords;
-import shoal.codec.member.Administration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -17,12 +15,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.member.Administration;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Ledger;
 import shoal.codec.member.Member;
 import shoal.codec.member.Membership;
 import shoal.codec.member.Roster;
 import shoal.codec.member.Signed;
+import shoal.codec.member.SwarmRecords;
+import shoal.codec.residency.Inventory;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
@@ -58,7 +59,8 @@ public final class SwarmBook {
         clock = new SwarmClock(store);
         versions = new MemberVersions(store);
         administration = Administration.of(file.owner(), file.records());
-        membership = Membership.open(file.membership(), administration.hasActs() ? file.membership().signer() : file.owner());
+        membership = Membership.open(
+                file.membership(), administration.hasActs() ? file.membership().signer() : file.owner());
         Identity key = machineKey(store);
         boolean isMoving = !key.nodeId().equals(membership.machine()) && Files.exists(rendezvousKey(store));
         machine = isMoving ? Identity.loadOrCreate(rendezvousKey(store)) : key;
@@ -141,7 +143,9 @@ public final class SwarmBook {
         SwarmRecords records = SwarmRecords.parse(answer.roster().signed());
         Signed membership = Signed.parse(answer.membership());
         NodeId owner = records.roster().signer();
-        if (Administration.of(owner, records).rightOf(Membership.open(membership, inviter), inviter).isEmpty()) {
+        if (Administration.of(owner, records)
+                .rightOf(Membership.open(membership, inviter), inviter)
+                .isEmpty()) {
             throw new MalformedException("the machine that made the invitation may not admit members");
         }
         Files.deleteIfExists(ModelBook.file(store)); // It may be another swarm's.
@@ -162,7 +166,8 @@ public final class SwarmBook {
     }
 
     public boolean isOwner() {
-        return membership.right() == Right.COORDINATE && file.membership().signer().equals(owner());
+        return membership.right() == Right.COORDINATE
+                && file.membership().signer().equals(owner());
     }
 
     public Path store() {
@@ -188,7 +193,14 @@ public final class SwarmBook {
 
     /** The ids by which the administrators are reached, the owner's first. */
     public List<NodeId> administrators() {
-        return administration.hasActs() ? administration.administrators().stream().map(Member::id).toList() : List.of(owner());
+        return administration.hasActs()
+                ? administration.administrators().stream().map(Member::id).toList()
+                : List.of(owner());
+    }
+
+    public Inventory inventory() {
+        Roster roster = roster();
+        return new Inventory(roster.members(), isOwner(), roster.charter().isPrivate(), models.all());
     }
 
     public MemberVersions versions() {
@@ -197,7 +209,10 @@ public final class SwarmBook {
 
     /** The members that keep the swarm from having administrators, until they are upgraded or met again. */
     public List<Member> toUpgrade() {
-        return roster().members().stream().filter(member -> !administration.hasActs() && !member.id().equals(machine()) && !versions.isCurrent(member.id())).toList();
+        return roster().members().stream()
+                .filter(member ->
+                        !administration.hasActs() && !member.id().equals(machine()) && !versions.isCurrent(member.id()))
+                .toList();
     }
 
     /** This machine's name in the roster. */
@@ -207,7 +222,9 @@ public final class SwarmBook {
 
     /** {@link Right#GUEST} once the membership has ended. */
     public Right right() {
-        return ended ? Right.GUEST : administration.rightOf(membership, file.membership().signer()).orElse(Right.GUEST);
+        return ended
+                ? Right.GUEST
+                : administration.rightOf(membership, file.membership().signer()).orElse(Right.GUEST);
     }
 
     public InstantSource clock() {
@@ -269,18 +286,27 @@ public final class SwarmBook {
         try {
             NodeId signer = Signed.parse(shown).signer();
             Optional<Right> right = administration.rightOf(Membership.verify(shown, signer, peer), signer);
-            if (right.isPresent() || signer.equals(owner()) || administration.hasKnown(peer) && roster().member(peer).isEmpty()) {
+            if (right.isPresent()
+                    || signer.equals(owner())
+                    || administration.hasKnown(peer) && roster().member(peer).isEmpty()) {
                 return right.orElseThrow(() -> new PeerRefusedException(
-                        ErrorCode.NOT_ALLOWED, "this machine was removed from the swarm. Ask its owner for a new invitation."));
+                        ErrorCode.NOT_ALLOWED,
+                        "this machine was removed from the swarm. Ask its owner for a new invitation."));
             }
         } catch (MalformedException foreign) {
             LOG.debug("{} shows no membership: {}", peer.toShortHex(), foreign.getMessage());
         }
-        throw new PeerRefusedException(ErrorCode.NOT_ALLOWED, "the membership is not of this swarm: it has another owner.");
+        throw new PeerRefusedException(
+                ErrorCode.NOT_ALLOWED, "the membership is not of this swarm: it has another owner.");
     }
 
     Frame.RosterNews news() {
         return news(administration.records());
+    }
+
+    /** What this machine shows where its hello is refused. */
+    Frame.RosterNews credentials() {
+        return news(SwarmRecords.withoutRoster(administration.credentials(membership)));
     }
 
     private Frame.RosterNews news(SwarmRecords records) {
@@ -300,8 +326,10 @@ public final class SwarmBook {
         SwarmRecords told = SwarmRecords.parse(news.signed());
         Roster own = administration.signedRoster();
         Administration next = administration.merge(told);
-        if (isOwner() && !told.roster().content().equals(administration.records().roster().content())
-                && Roster.open(told.roster(), owner()) instanceof Roster other && !own.supersedes(other)) {
+        if (isOwner()
+                && told.differsInRoster(administration.records())
+                && Roster.open(told.roster(), owner()) instanceof Roster other
+                && !own.supersedes(other)) {
             LOG.warn(
                     "the owner's key has signed a roster that this machine does not know: the store was restored from a backup, or a copy of it runs elsewhere. The rosters are united; stop any second copy");
             next = next.withRoster(own.merge(other).sign(key()));
@@ -326,13 +354,16 @@ public final class SwarmBook {
             consider(news, Right.GUEST);
             return Optional.of(news());
         }
-        return administration.hasActs() && both.hasKnown(guest) ? Optional.of(news(new SwarmRecords(told.roster(), administration.proofsOfRemovals()))) : Optional.empty();
+        return administration.hasActs() && both.hasKnown(guest)
+                ? Optional.of(news(SwarmRecords.withoutRoster(administration.proofsOfRemovals())))
+                : Optional.empty();
     }
 
     /** The key that this machine signs for the swarm with. */
     Identity key() {
         if (isOwner() && !machine().equals(owner())) {
-            throw new IllegalStateException("an earlier Shoal has made this swarm. Start it once with this one: shoal up");
+            throw new IllegalStateException(
+                    "an earlier Shoal has made this swarm. Start it once with this one: shoal up");
         }
         return machine;
     }

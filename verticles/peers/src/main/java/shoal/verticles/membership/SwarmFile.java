@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.member.SwarmRecords;
-import shoal.codec.member.Act;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -11,9 +9,11 @@ import java.util.Base64;
 import java.util.List;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.member.Act;
 import shoal.codec.member.Invitation;
 import shoal.codec.member.Ledger;
 import shoal.codec.member.Signed;
+import shoal.codec.member.SwarmRecords;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.disk.AtomicFile;
@@ -64,9 +64,15 @@ record SwarmFile(NodeId owner, Signed membership, SwarmRecords records, Ledger l
                         usedBy,
                         entry.path("withdrawn").asBoolean(false)));
             }
-            List<Act> acts = json.path("acts").valueStream().map(act -> Act.unchecked(signed(act))).toList();
+            List<Act> acts = json.path("acts")
+                    .valueStream()
+                    .map(act -> Act.unchecked(signed(act)))
+                    .toList();
             return new SwarmFile(
-                    owner, signed(json.path("membership")), new SwarmRecords(signed(json.path("roster")), acts), new Ledger(entries));
+                    owner,
+                    signed(json.path("membership")),
+                    new SwarmRecords(signed(json.path("roster")), acts),
+                    new Ledger(entries));
         } catch (JacksonException | IllegalArgumentException damaged) {
             throw new MalformedException("it is not the JSON that Shoal wrote", damaged);
         }

@@ -158,7 +158,8 @@ final class Greeting {
                         welcome.cluster(),
                         reachable(welcome.endpoints(), id, connection, target.host()),
                         welcome.secretProof(),
-                        welcome.introduction(), welcome.software());
+                        welcome.introduction(),
+                        welcome.software());
                 Gate.Pass pass;
                 try {
                     pass = gate.judge(id, said, remote(connection), guest);
@@ -252,7 +253,8 @@ final class Greeting {
                 hello.cluster(),
                 reachable(hello.endpoints(), id, connection, remote.host()),
                 hello.secretProof(),
-                hello.introduction(), hello.software());
+                hello.introduction(),
+                hello.software());
         Gate.Pass pass = gate.judge(id, said, remote, guest);
         if (!guest
                 && !hello.cluster().isEmpty()

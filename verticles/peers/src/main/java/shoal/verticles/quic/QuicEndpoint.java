@@ -40,6 +40,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -621,7 +622,12 @@ public final class QuicEndpoint implements Peers {
         byte[] prefix = idPrefix.clone();
         return onLoop(() -> {
             Bounds.requireRange("bytes of a node id", prefix.length, Mark.SIZE_BYTES, Hash256.SIZE_BYTES);
-            return routing.dialler().reachAsGuest(prefix, hints).map(peer -> peer);
+            Contact known =
+                    prefix.length == Hash256.SIZE_BYTES ? addressBook.get(new NodeId(Hash256.of(prefix))) : null;
+            List<Endpoint> all = Stream.concat(hints.stream(), known == null ? Stream.of() : known.endpoints().stream())
+                    .distinct()
+                    .toList();
+            return routing.dialler().reachAsGuest(prefix, all).map(peer -> peer);
         });
     }
 

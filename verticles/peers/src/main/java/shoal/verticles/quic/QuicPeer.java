@@ -51,7 +51,13 @@ final class QuicPeer implements PeerConnection {
     private @Nullable QuicStream control;
 
     /** What a hello and a welcome both say. */
-    record Said(Role role, String cluster, List<Endpoint> endpoints, Hash256 secretProof, Introduction introduction, String software) {}
+    record Said(
+            Role role,
+            String cluster,
+            List<Endpoint> endpoints,
+            Hash256 secretProof,
+            Introduction introduction,
+            String software) {}
 
     QuicPeer(
             QuicEndpoint endpoint,
@@ -162,7 +168,8 @@ final class QuicPeer implements PeerConnection {
     }
 
     /** Null for plain QUIC. */
-    @Nullable Link link() {
+    @Nullable
+    Link link() {
         return link;
     }
 

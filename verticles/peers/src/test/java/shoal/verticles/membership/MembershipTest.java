@@ -121,7 +121,7 @@ final class MembershipTest {
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
         guest.close().await();
-        return SwarmBook.admitted(store, owner.book.owner(), (Frame.Admitted) answer);
+        return SwarmBook.admitted(store, owner.book.machine(), (Frame.Admitted) answer);
     }
 
     private Machine start(String name) throws IOException {
@@ -297,5 +297,38 @@ final class MembershipTest {
         owner.book.models().save();
 
         assertTrue(ModelBook.read(store).find("gone").isPresent());
+    }
+
+    /** The porch was off while the attic became an administrator and admitted the cellar, and knows only machines that are gone. */
+    @Test
+    void aMemberThatWasOffLearnsOfAdministratorsThatItNeverKnew() throws Exception {
+        Machine attic = join("attic", Right.COMPUTE);
+        SwarmBook off = admit("porch", Right.COMPUTE);
+        new Administrator(owner.book).appoint("attic");
+        attic.await(SwarmBook::isAdministrator);
+        Machine founder = owner;
+        owner = attic;
+        Machine cellar = join("cellar", Right.COMPUTE);
+        new Administrator(attic.book).appoint("cellar");
+        cellar.await(SwarmBook::isAdministrator);
+        founder.peers.close().await();
+        attic.peers.close().await();
+        Machine porch = start(off, off.key());
+        cellar.peers.introduce(porch.peers.contact());
+        new Administrator(cellar.book).remove("kitchen");
+        porch.await(book -> !book.administration().hasOwner());
+        assertEquals(List.of(attic.book.machine(), cellar.book.machine()), porch.book.administrators());
+    }
+
+    @Test
+    void noAdministratorIsAppointedWhileAMemberIsNotKnownToFollowThem() throws Exception {
+        admit("attic", Right.COMPUTE);
+        Files.delete(directory.resolve("owner/versions.json"));
+        SwarmBook upgraded = SwarmBook.open(directory.resolve("owner")).orElseThrow();
+        assertEquals(
+                List.of("attic"),
+                upgraded.toUpgrade().stream().map(Member::name).toList());
+        assertThrows(IllegalArgumentException.class, () -> new Administrator(upgraded).appoint("attic"));
+        assertFalse(upgraded.administration().hasActs());
     }
 }

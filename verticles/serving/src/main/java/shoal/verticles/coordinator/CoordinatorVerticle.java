@@ -84,7 +84,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private ReconcilerDriver upkeep;
     private EngineDriver engine;
     private JournalStreams journal;
-    private Tenancy tenancy;
+    private LoadReporter loading;
     private Future<?> meeting;
     private boolean stopped;
     private @Nullable Future<Model> search;
@@ -163,20 +163,20 @@ public final class CoordinatorVerticle extends VerticleBase {
                 Addresses.PROOF,
                 wish -> new PipelineProof(engine, upkeep.groups(), commands, profile)
                         .prove(driver.serving(), Objects.requireNonNull(driver.accepting()), wish));
-        tenancy = new Tenancy(endpoint, profile, driver, upkeep, task, listener, projectors);
-        bus.listen(Addresses.STEER, tenancy::steer);
-        bus.listen(Addresses.ROOM_CHANGED, _ -> tenancy.roomChanged());
+        loading = new LoadReporter(endpoint, profile, driver, upkeep, task, listener, projectors);
+        bus.listen(Addresses.STEER, loading::steer);
+        bus.listen(Addresses.ROOM_CHANGED, _ -> loading.roomChanged());
         bus.answerLocally(Addresses.RETIRE, wish -> {
             Promise<Boolean> done = Promise.promise();
-            context.runOnContext(_ -> tenancy.retire(wish.unloads()).onComplete(done));
+            context.runOnContext(_ -> loading.retire(wish.unloads()).onComplete(done));
             return done.future();
         });
         if (task.replica()) {
             journal.keepApart();
         }
         long modelBytes = origin.weights() instanceof Frame.FileEntry file ? file.size() : origin.rosterBytes();
-        meeting = upkeep.start().compose(_ -> tenancy.meet(modelBytes));
-        tenancy.report();
+        meeting = upkeep.start().compose(_ -> loading.meet(modelBytes));
+        loading.report();
         findModel();
         return Future.succeededFuture();
     }
@@ -187,7 +187,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         driver.feedNow(new EngineInput.Close(ErrorCode.NOT_READY, "this coordinator has ended. Ask again."));
         bus.tell(Addresses.WAITING, new Local.Waiting("", false));
         stopped = true;
-        tenancy.end();
+        loading.end();
         bus.tell(Addresses.COORDINATES, "");
         driver.stop();
         upkeep.stop();
@@ -215,12 +215,12 @@ public final class CoordinatorVerticle extends VerticleBase {
                     // An owner's model is seeded once it has been hashed.
                     if (CommandException.codeOf(failure) != ErrorCode.NOT_FOUND
                             || !origin.equals(ModelOrigin.BOOTSTRAP)) {
-                        tenancy.notFound();
+                        loading.notFound();
                     }
                     String reason = String.valueOf(failure.getMessage());
                     if (driver.troubled(reason)) {
                         LOG.warn("{}", Upkeep.retryNotice(reason));
-                        tenancy.report();
+                        loading.report();
                     }
                     vertx.setTimer(Upkeep.RETRY.toMillis(), _ -> findModel());
                 });
@@ -245,12 +245,12 @@ public final class CoordinatorVerticle extends VerticleBase {
         driver.begin(model, new Coordinator(world.settings(), world), this::carryOut, this::failed);
         upkeep.found(model);
         bus.tell(Addresses.COORDINATES, model.name());
-        tenancy.found();
+        loading.found();
         driver.feed(new Succession.Input.Begin(!profile.coordinator().standby()));
         vertx.setPeriodic(1000, _ -> {
-            tenancy.report();
+            loading.report();
             if (wantsSibling) {
-                siblings.look(generators.get(), tenancy.spareBytes());
+                siblings.look(generators.get(), loading.spareBytes());
             }
             long before = clockOffsetMillis;
             clockOffsetMillis = clockOffsetMillis();
@@ -268,7 +268,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         if (!(effect instanceof EngineEffect)
                 || effect instanceof EngineEffect.Tell(long _, RequestEvent event)
                         && !(event instanceof RequestEvent.Token)) {
-            tenancy.report();
+            loading.report();
         }
         switch (effect) {
             case EngineEffect.Replicate(NodeId follower, Frame frame) -> journal.replicate(follower, frame);
@@ -289,7 +289,7 @@ public final class CoordinatorVerticle extends VerticleBase {
             }
             case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> {
                 tellContext();
-                tenancy.placed(use.way().nodes());
+                loading.placed(use.way().nodes());
                 upkeep.announce(use);
             }
         }

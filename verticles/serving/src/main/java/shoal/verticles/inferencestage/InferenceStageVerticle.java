@@ -74,7 +74,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     private final Terms terms = new Terms();
     private final Receipts receipts = new Receipts();
-    private final KvReplicaStore shelf;
+    private final KvBackupStore shelf;
     private StageSpans spans = new StageSpans(Tracer.OFF);
     private ComputeThread compute;
     private IdleSlices slices;
@@ -95,10 +95,11 @@ public final class InferenceStageVerticle extends VerticleBase {
     private record Member(
             Command.ExecuteTask task,
             PipelineStage stage,
-            KvReplicaSender copies,
+            KvBackupSender copies,
             StageOutputs ways,
             @Nullable ExpertReports experts) {
-        @Nullable FrameStream next() {
+        @Nullable
+        FrameStream next() {
             return ways.next();
         }
 
@@ -113,7 +114,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         this.bus = bus;
         this.profile = profile;
         this.host = host;
-        this.shelf = new KvReplicaStore(profile.compute().copyBytes());
+        this.shelf = new KvBackupStore(profile.compute().copyBytes());
     }
 
     /** Call it before the verticle is deployed. */
@@ -329,8 +330,8 @@ public final class InferenceStageVerticle extends VerticleBase {
             known.ways().end();
         }
         PipelineStage runs = known != null ? known.stage() : pipelineStage(task, stage);
-        KvReplicaSender copies =
-                known != null ? known.copies() : new KvReplicaSender(vertx, endpoint, compute, runs, host.order());
+        KvBackupSender copies =
+                known != null ? known.copies() : new KvBackupSender(vertx, endpoint, compute, runs, host.order());
         members.put(
                 key,
                 new Member(
@@ -686,7 +687,8 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Runs on the computing thread, and returns a frame to send or null. */
     private interface Task {
-        @Nullable Frame run(Member member);
+        @Nullable
+        Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {

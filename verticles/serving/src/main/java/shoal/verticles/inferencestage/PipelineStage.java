@@ -55,7 +55,7 @@ final class PipelineStage implements AutoCloseable {
     private final Supplier<Tokenizer> tokenizer;
     private final StageLedger ledger = new StageLedger();
     private final ReplayLog log;
-    private final KvReplicaStore shelf;
+    private final KvBackupStore shelf;
     private final PageCopies copies = new PageCopies();
     private final SnapshotCopies snapshotCopies = new SnapshotCopies();
     private final @Nullable StageDrafting drafting;
@@ -98,7 +98,7 @@ final class PipelineStage implements AutoCloseable {
      * @param tokenNanos told how long a token took where that can be compared with others
      */
     PipelineStage(
-            Stage stage, Supplier<Tokenizer> tokenizer, long logBytes, KvReplicaStore shelf, LongConsumer tokenNanos) {
+            Stage stage, Supplier<Tokenizer> tokenizer, long logBytes, KvBackupStore shelf, LongConsumer tokenNanos) {
         this.shelf = shelf;
         this.stage = stage;
         this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
@@ -120,7 +120,8 @@ final class PipelineStage implements AutoCloseable {
         return this;
     }
 
-    @Nullable StagePaging paging() {
+    @Nullable
+    StagePaging paging() {
         return paging;
     }
 
@@ -168,7 +169,8 @@ final class PipelineStage implements AutoCloseable {
      * Runs a micro-batch of token ids. Gives the frame to send, or null for one that is of another epoch, came twice, or waits for layers
      * that are still on their way ({@link #goOn}).
      */
-    @Nullable Frame run(Command.ExecuteTask task, Frame.TokenBatch batch) {
+    @Nullable
+    Frame run(Command.ExecuteTask task, Frame.TokenBatch batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -186,7 +188,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** Runs a micro-batch of the stage before. */
-    @Nullable Frame run(Command.ExecuteTask task, Frame.Activation batch) {
+    @Nullable
+    Frame run(Command.ExecuteTask task, Frame.Activation batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -286,7 +289,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** More layers may have come: the first micro-batch that can goes on. Null if none can. */
-    @Nullable Step goOn() {
+    @Nullable
+    Step goOn() {
         int reached = stage.layersHere();
         for (Waiting next : waiting) {
             int computed = next.batch().layers();
@@ -349,7 +353,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** As {@link shoal.bridge.prefix.StageSessions#fork}. */
-    @Nullable SequenceMemory forkAtPage(long session, int most) {
+    @Nullable
+    SequenceMemory forkAtPage(long session, int most) {
         SequenceMemory memory = sequences.get(session);
         if (memory == null || !waiting.isEmpty()) {
             return null;
@@ -382,7 +387,8 @@ final class PipelineStage implements AutoCloseable {
      *
      * @param order in which the kernels here add numbers
      */
-    @Nullable Frame nextCopy(Command.ExecuteTask task, String order) {
+    @Nullable
+    Frame nextCopy(Command.ExecuteTask task, String order) {
         if (!waiting.isEmpty()) {
             return null; // The sequences still lack layers.
         }
@@ -554,7 +560,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** What it sent of these slices before, for the stage that took over behind it; null as in {@link #run}. */
-    @Nullable Frame replay(Command.ExecuteTask task, BatchHead head) {
+    @Nullable
+    Frame replay(Command.ExecuteTask task, BatchHead head) {
         if (!ledger.take(head)) {
             return null;
         }

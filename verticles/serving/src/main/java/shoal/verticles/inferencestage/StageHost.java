@@ -37,6 +37,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.ByteRange;
+import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.CommandException;
@@ -599,13 +600,13 @@ public final class StageHost implements AutoCloseable {
                     ErrorCode.MEMORY,
                     String.format(
                             java.util.Locale.ROOT,
-                            "layers %s need %,d bytes for weights and a context of %,d, this node has %,d left of %,d. "
-                                    + "Use more shards, a shorter compute.contextLength, or a larger compute.memoryBytes.",
+                            "layers %s need %s for weights and a context of %,d tokens, and this machine has %s left of %s. "
+                                    + "Add a machine, offer more (shoal config set memory), or shorten the context (shoal config set context).",
                             layers,
-                            needed,
+                            ByteSize.text(needed),
                             context,
-                            memoryBytes - taken,
-                            memoryBytes));
+                            ByteSize.text(Math.max(0, memoryBytes - taken)),
+                            ByteSize.text(memoryBytes)));
         }
         reservedBytes += needed;
         return new Reserved(needed, limits);
@@ -681,7 +682,8 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** A stage whose new group is still slow for want of compiled code, or null. */
-    @Nullable Stage withColdGroup() {
+    @Nullable
+    Stage withColdGroup() {
         return open.stream()
                 .map(Open::stage)
                 .filter(stage -> GroupLeader.needsWarmUp(stage.compiled()))
@@ -776,7 +778,8 @@ public final class StageHost implements AutoCloseable {
     /**
      * The stage of a shard, by its pieces root or its info-hash, or null. It is open, or its first layers are here and the others come.
      */
-    @Nullable Stage find(Hash256 hash, LayerRange layers) {
+    @Nullable
+    Stage find(Hash256 hash, LayerRange layers) {
         for (Open known : usable()) {
             if ((known.shard().piecesRoot().equals(hash)
                             || known.shard().infoHash().equals(hash))
@@ -792,7 +795,8 @@ public final class StageHost implements AutoCloseable {
      *
      * @throws shoal.codec.base.MalformedException if it is no vocabulary that is known here
      */
-    @Nullable Tokenizer tokenizer(Hash256 hash, LayerRange layers) {
+    @Nullable
+    Tokenizer tokenizer(Hash256 hash, LayerRange layers) {
         for (Open known : usable()) {
             if ((known.shard().piecesRoot().equals(hash)
                             || known.shard().infoHash().equals(hash))

@@ -101,7 +101,7 @@ final class StandBy {
                     throw new IllegalStateException("choosing the likeliest token needs no vocabulary");
                 },
                 WARM_LOG_BYTES,
-                new KvReplicaStore(0),
+                new KvBackupStore(0),
                 _ -> {});
         return compute.run(() -> runs.join(Epoch.FIRST))
                 .compose(_ -> step(runs, wish, 0, 0, 0))

@@ -24,7 +24,6 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
-import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
@@ -47,7 +46,8 @@ public final class ModelsVerticle extends VerticleBase {
 
     /** It reads the machine's notes, and so blocks. */
     @SuppressWarnings("NullAway.Init") // they need the verticle's context
-    public ModelsVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store, SwarmBook book)
+    public ModelsVerticle(
+            Peers peers, CommandBus bus, Profile profile, ShardStore store, SwarmBook book, long memoryBytes)
             throws IOException {
         this.peers = peers;
         this.bus = bus;
@@ -55,7 +55,7 @@ public final class ModelsVerticle extends VerticleBase {
         host = new Host(book, bus, store, new ModelDisk(store, bus, book.models(), System.getenv()), System.getenv());
         origins = profile.api().allowedPullOrigins();
         deliveries = new Deliveries(host, peers);
-        memoryBytes = StageHost.memoryBytes(profile.compute());
+        this.memoryBytes = memoryBytes;
     }
 
     @Override

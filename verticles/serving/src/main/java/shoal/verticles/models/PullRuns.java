@@ -90,7 +90,7 @@ final class PullRuns {
         if (!stopped) {
             var known = Map.copyOf(all);
             List<Pulls.Effect> effects = List.copyOf(pulls.handle(input, System.nanoTime()));
-            all.keySet().removeIf(run -> pulls.report(run).isEmpty());
+            all.keySet().removeIf(run -> run < runs && pulls.report(run).isEmpty()); // The last may not have begun yet.
             effects.forEach(effect -> carryOut(effect, Objects.requireNonNull(known.get(effect.run()))));
         }
     }

@@ -193,7 +193,7 @@ class EarlyStageTest {
                     throw new AssertionError("greedy needs no vocabulary");
                 },
                 1 << 20,
-                new KvReplicaStore(0),
+                new KvBackupStore(0),
                 _ -> {});
     }
 

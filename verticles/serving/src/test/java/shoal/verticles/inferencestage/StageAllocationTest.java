@@ -62,9 +62,9 @@ class StageAllocationTest {
                 Stage front = open(file, kernels, 0);
                 Stage back = open(file, kernels, 1);
                 var first = new PipelineStage(
-                        front, () -> Tokenizers.of(file.header()), 1 << 20, new KvReplicaStore(0), _ -> {});
+                        front, () -> Tokenizers.of(file.header()), 1 << 20, new KvBackupStore(0), _ -> {});
                 var last = new PipelineStage(
-                        back, () -> Tokenizers.of(file.header()), 1 << 20, new KvReplicaStore(0), _ -> {})) {
+                        back, () -> Tokenizers.of(file.header()), 1 << 20, new KvBackupStore(0), _ -> {})) {
             tasks[0] = task(0, front);
             tasks[1] = task(1, back);
             first.join(Epoch.FIRST);

@@ -60,7 +60,7 @@ final class StageLoop implements AutoCloseable {
     final PipelineStage[] stages;
 
     /** Of the nodes that stand by, one for each stage. */
-    private final KvReplicaStore[] shelves;
+    private final KvBackupStore[] shelves;
 
     private final ArrayDeque<Input> inputs = new ArrayDeque<>();
     final Map<Long, List<Integer>> said = new HashMap<>();
@@ -93,7 +93,7 @@ final class StageLoop implements AutoCloseable {
         this.draftModel = draftModel;
         this.tokenizer = tokenizer;
         stages = new PipelineStage[layers.size()];
-        shelves = new KvReplicaStore[layers.size()];
+        shelves = new KvBackupStore[layers.size()];
         this.layers = layers;
         this.copyBytes = copyBytes;
         this.type = type;
@@ -107,7 +107,7 @@ final class StageLoop implements AutoCloseable {
             scheduler.withDraftModel();
         }
         for (int stage = 0; stage < layers.size(); stage++) {
-            shelves[stage] = new KvReplicaStore(copyBytes);
+            shelves[stage] = new KvBackupStore(copyBytes);
             stages[stage] = fresh(stage);
         }
         join(Set.of(0, 1), Map.of());
@@ -115,8 +115,8 @@ final class StageLoop implements AutoCloseable {
 
     /** A node that stood by; another one stands by for it. */
     private PipelineStage fresh(int stage) {
-        KvReplicaStore shelf = shelves[stage];
-        shelves[stage] = new KvReplicaStore(copyBytes);
+        KvBackupStore shelf = shelves[stage];
+        shelves[stage] = new KvBackupStore(copyBytes);
         return new PipelineStage(layers.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
     }
 

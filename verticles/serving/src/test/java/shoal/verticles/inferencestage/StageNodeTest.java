@@ -285,7 +285,7 @@ class StageNodeTest {
                 .compose(peer -> peer.open(StreamKind.STAGE))
                 .compose(real -> {
                     var stream =
-                            new ReplicaStream(first.endpoint.vertx(), acrossNetwork(real, sent), _ -> {}, () -> {});
+                            new KvBackupStream(first.endpoint.vertx(), acrossNetwork(real, sent), _ -> {}, () -> {});
                     return Future.all(frames.stream().map(stream::send).toList());
                 }));
         assertEquals(Set.of(FrameType.COPY_SLICE), sent);

@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -304,7 +305,8 @@ class LayersLoadTest {
         assertTrue(
                 String.valueOf(full.getCause().getMessage())
                         .contains(String.format(
-                                "%,d bytes, store.quotaBytes is %,d", bytes.length - held.heldBytes(), quota)),
+                                "%s, store.quotaBytes is %s",
+                                ByteSize.text(bytes.length - held.heldBytes()), ByteSize.text(quota))),
                 full.getCause()::getMessage);
         assertEquals(held.verified(), node.store.find(root).orElseThrow().verified(), "nothing more has travelled");
     }

@@ -24,7 +24,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Lists a swarm's members, and makes invitations for its owner. */
+/** Lists a swarm's members, and makes invitations for its administrators. */
 public record MemberRoutes(CommandBus bus, JsonBodies bodies, Profile profile, boolean hasRoster) {
     private static final Duration VALID = Duration.ofHours(24);
     private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127(\\.\\d+){3}|\\[?::1]?|(0:){7}1");
@@ -57,7 +57,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, Profile profile, b
                         throw ApiException.of(
                                 403,
                                 "permission_error",
-                                "only the owner's machine invites: open its own page on localhost or with its key, or run shoal invite there");
+                                "only the owner's machine or an administrator invites: open its own page on localhost or with its key, or run shoal invite there");
                     }
                     return bodies.read(request);
                 })

@@ -94,9 +94,9 @@ public final class Pictures {
         return MachineNames.of(inventory.members());
     }
 
-    /** A message with the names of the machines that it mentions. */
+    /** As {@link Inventory#spell}. */
     public String spell(String message) {
-        return names().spell(message);
+        return inventory.spell(message);
     }
 
     /** As {@link MachineNames#remedy}, for a state that lists its machines; empty unless it waits for more. */

@@ -1,14 +1,15 @@
 package shoal.verticles.cli.swarm;
 
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import picocli.CommandLine.Parameters;
 import shoal.verticles.swarm.Orders;
-import picocli.CommandLine.Mixin;
-import java.io.IOException;
-import picocli.CommandLine;
-import java.util.concurrent.Callable;
-import picocli.CommandLine.Command;
+
 /** Appoints and dismisses the machines that can stand in for the owner. */
 @Command(
         name = "admin",
@@ -21,7 +22,10 @@ public final class AdminCommand implements Callable<Integer> {
         REMOVE
     }
 
-    @Parameters(index = "0", paramLabel = "ACTION", description = "add or remove. shoal members lists the administrators.")
+    @Parameters(
+            index = "0",
+            paramLabel = "ACTION",
+            description = "add or remove. shoal members lists the administrators.")
     private Action action = Action.ADD;
 
     @Parameters(index = "1", paramLabel = "MEMBER", description = "Its name, or the beginning of its id.")
@@ -33,10 +37,15 @@ public final class AdminCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        String name = store.find().give(Orders.order(action == Action.ADD ? "appoint" : "dismiss").put("member", member)).path("name").asString();
-        System.out.println(TerminalSize.now().wrap(name + (action == Action.ADD
-                ? " is an administrator. It can invite, change the swarm's settings, and remove any machine, the owner's too."
-                : " is no administrator any more, and stays a member.")));
+        String name = store.find()
+                .give(Orders.order(action == Action.ADD ? "appoint" : "dismiss").put("member", member))
+                .path("name")
+                .asString();
+        System.out.println(TerminalSize.now()
+                .wrap(name
+                        + (action == Action.ADD
+                                ? " is an administrator. It can invite, change the swarm's settings, and remove any machine, the owner's too."
+                                : " is no administrator any more, and stays a member.")));
         return CommandLine.ExitCode.OK;
     }
 }

@@ -1,8 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.swarm.Orders;
-import shoal.codec.member.Administration;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -19,6 +16,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.codec.member.Administration;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -27,7 +25,9 @@ import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.SavedSettings;
 import shoal.verticles.swarm.SettingScope;
 import tools.jackson.databind.JsonNode;
@@ -147,7 +147,9 @@ public final class ConfigCommand implements Callable<Integer> {
 
     /** The swarm's keys, if another machine may have set them. */
     private Map<String, String> ofOwner() {
-        return machine == null || machine.book().isOwner() && !machine.book().administration().hasActs()
+        return machine == null
+                        || machine.book().isOwner()
+                                && !machine.book().administration().hasActs()
                 ? Map.of()
                 : machine.book().roster().charter().settings();
     }
@@ -226,13 +228,21 @@ public final class ConfigCommand implements Callable<Integer> {
 
     private void change(SavedSettings saved, String key, @Nullable JsonNode value) throws IOException {
         boolean isOfSwarm = SettingScope.of(key) == SettingScope.SWARM;
-        MachineStore signer = machine != null && isOfSwarm && machine.book().isAdministrator() && machine.book().administration().hasActs()
-                && Administration.mayShare(machine.book().roster().charter(), key) ? machine : null;
+        MachineStore signer = machine != null
+                        && isOfSwarm
+                        && machine.book().isAdministrator()
+                        && machine.book().administration().hasActs()
+                        && Administration.mayShare(machine.book().roster().charter(), key)
+                ? machine
+                : null;
         boolean isMember = machine != null && !machine.book().isOwner();
         if (value != null) {
             if (machine != null && isMember && isOfSwarm && signer == null) {
-                throw new ProfileException(key + " holds for the whole swarm. Set it on " + machine.book().roster().owner().name()
-                        + (machine.book().administration().hasOwner() ? ", which owns it." : ", which administers it."));
+                throw new ProfileException(key + " holds for the whole swarm. Set it on "
+                        + machine.book().roster().owner().name()
+                        + (machine.book().administration().hasOwner()
+                                ? ", which owns it."
+                                : ", which administers it."));
             }
             check(reader -> reader.option("config set", key, value));
         }

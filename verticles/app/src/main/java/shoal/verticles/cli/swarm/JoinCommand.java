@@ -1,6 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.verticles.cli.common.TerminalSize;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -19,9 +18,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.MalformedException;
 import shoal.codec.member.InvitationCode;
-import shoal.codec.member.MachineNames;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
@@ -112,7 +111,9 @@ public final class JoinCommand implements Callable<Integer> {
                     "This machine also owns \"" + own.swarmName() + "\". Commands go to that swarm while it runs,"
                             + " and to the joined one with --store " + machineOptions.folder(MachineStore.MEMBER));
         }
-        if (code != null && machineOptions.membership() instanceof MachineStore member && isOfFellow(code, member.book())) {
+        if (code != null
+                && machineOptions.membership() instanceof MachineStore member
+                && isOfFellow(code, member.book())) {
             DownCommand.end(member); // That member may have founded a successor.
         }
         MachineSettings settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
@@ -176,7 +177,9 @@ public final class JoinCommand implements Callable<Integer> {
             SwarmBook book = Redemption.redeem(given, !noStandby, settings);
             if (!book.owner().equals(before.owner()) && given.isOf(book.owner())) {
                 new SwarmChange(settings.store()).carryOver(book.owner());
-                System.out.println(TerminalSize.now().wrap("\"" + name + "\" goes on under " + book.roster().owner().name() + ". This machine follows, and keeps its files."));
+                System.out.println(TerminalSize.now()
+                        .wrap("\"" + name + "\" goes on under "
+                                + book.roster().owner().name() + ". This machine follows, and keeps its files."));
             }
             return book;
         } catch (IOException notAgain) {
@@ -227,13 +230,13 @@ public final class JoinCommand implements Callable<Integer> {
                 machine.onPipeline(waitsFor -> console.say(
                         waitsFor.isEmpty()
                                 ? "ready, and this machine coordinates"
-                                : ErrorLine.printable(
-                                        MachineNames.of(book.roster()).spell(waitsFor))));
+                                : ErrorLine.printable(book.inventory().spell(waitsFor))));
                 console.begin(page);
                 machine.hasToldItsStart();
                 if (!machine.run()) {
-                    throw new IOException((book.administration().hasActs() ? "an administrator" : "the owner") + " of \"" + name
-                            + "\" has removed this machine. It can join again with a new invitation.");
+                    throw new IOException(
+                            (book.administration().hasActs() ? "an administrator" : "the owner") + " of \"" + name
+                                    + "\" has removed this machine. It can join again with a new invitation.");
                 }
                 console.say("left \"" + name + "\"");
             } finally {

@@ -23,7 +23,6 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.MachineNames;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
@@ -140,7 +139,8 @@ final class MachineOptions {
             description = "Set a profile key for this run. shoal config set keeps one.")
     private List<String> assignments = List.of();
 
-    @Nullable String name() {
+    @Nullable
+    String name() {
         return name;
     }
 
@@ -185,13 +185,19 @@ final class MachineOptions {
     }
 
     /** The swarm that this machine owns, unless it is a member of another already. */
-    @Nullable MachineStore ownSwarm() throws IOException {
-        return membership() != null ? null : MachineStore.find(store, MachineStore.OWNER).orElse(null);
+    @Nullable
+    MachineStore ownSwarm() throws IOException {
+        return membership() != null
+                ? null
+                : MachineStore.find(store, MachineStore.OWNER).orElse(null);
     }
 
     /** The swarm that this machine has joined. */
-    @Nullable MachineStore membership() throws IOException {
-        return MachineStore.find(store, MachineStore.MEMBER).filter(found -> !found.book().isOwner()).orElse(null);
+    @Nullable
+    MachineStore membership() throws IOException {
+        return MachineStore.find(store, MachineStore.MEMBER)
+                .filter(found -> !found.book().isOwner())
+                .orElse(null);
     }
 
     void useStore(Path folder) {
@@ -355,7 +361,7 @@ final class MachineOptions {
     }
 
     static void logByNames(SwarmBook book) {
-        ConsoleLog.spellBy(message -> MachineNames.of(book.roster()).spell(message));
+        ConsoleLog.spellBy(message -> book.inventory().spell(message));
     }
 
     /** Ends on Ctrl-C without a report of each connection's loss. */

@@ -1,12 +1,12 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.verticles.cli.common.Version;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.swarm.Orders;
@@ -26,7 +26,9 @@ public final class MembersCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         MachineStore found = store.find();
-        JsonNode status = found.isRunning() ? found.give(Orders.order("status")) : SwarmView.roster(found.book(), "shoal " + Version.number());
+        JsonNode status = found.isRunning()
+                ? found.give(Orders.order("status"))
+                : SwarmView.roster(found.book(), "shoal " + Version.number());
         System.out.println(json ? status.path("members") : StatusText.members(status) + StatusText.upgrades(status));
         return CommandLine.ExitCode.OK;
     }

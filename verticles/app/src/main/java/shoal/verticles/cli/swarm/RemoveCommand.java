@@ -1,14 +1,14 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.cli.machine.MachineStore;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
+import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
 
@@ -33,7 +33,10 @@ public final class RemoveCommand implements Callable<Integer> {
         JsonNode answer = machine.give(Orders.order("remove").put("member", member));
         System.out.println(
                 answer.path("name").asString() + " is removed, and the invitation that it used is withdrawn.");
-        if (machine.book().roster().charter().isPrivate() && SwarmBook.open(machine.path()).filter(book -> !book.administration().hasOwner()).isPresent()) {
+        if (machine.book().roster().charter().isPrivate()
+                && SwarmBook.open(machine.path())
+                        .filter(book -> !book.administration().hasOwner())
+                        .isPresent()) {
             System.out.println("A private swarm answers only through its owner. To go on: shoal up --successor");
         }
         return CommandLine.ExitCode.OK;

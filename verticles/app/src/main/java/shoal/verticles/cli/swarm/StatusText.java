@@ -1,6 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.verticles.cli.common.TerminalSize;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -20,6 +19,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.TerminalSize;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
 
@@ -216,16 +216,27 @@ final class StatusText {
                     (role.equals("standby") && coordinating.contains(name(member)) ? "coordinator" : role)
                             + (member.path("administrator").asBoolean(false) && !role.equals("owner") ? ", admin" : ""),
                     state,
-                    member.path("version").asString("").isEmpty() ? "unknown" : member.path("version").asString()));
+                    member.path("version").asString("").isEmpty()
+                            ? "unknown"
+                            : member.path("version").asString()));
         }
         return Columns.of(rows);
     }
 
     /** To follow the members; empty if all can follow administrators. */
     static String upgrades(JsonNode status) {
-        String names = status.path("members").valueStream().filter(member -> member.path("must_upgrade").asBoolean(false)).map(StatusText::name).collect(Collectors.joining(", "));
-        return names.isEmpty() ? "" : "\n\n" + TerminalSize.now().wrap(ErrorLine.printable(
-                "Administrators (shoal admin) need Shoal 0.4 or later on every machine. Upgrade and start: " + names));
+        String names = status.path("members")
+                .valueStream()
+                .filter(member -> member.path("must_upgrade").asBoolean(false))
+                .map(StatusText::name)
+                .collect(Collectors.joining(", "));
+        return names.isEmpty()
+                ? ""
+                : "\n\n"
+                        + TerminalSize.now()
+                                .wrap(ErrorLine.printable(
+                                        "Administrators (shoal admin) need Shoal 0.4 or later on every machine. Upgrade and start: "
+                                                + names));
     }
 
     /** One row for each pair of machines: this machine's own links, and those that the nodes report. */

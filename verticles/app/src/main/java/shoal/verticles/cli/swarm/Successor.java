@@ -1,33 +1,35 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.verticles.service.UserService;
-import shoal.verticles.cli.common.TerminalSize;
-import shoal.verticles.models.SwarmChange;
-import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.swarm.SettingScope;
-import shoal.verticles.swarm.SavedSettings;
-import shoal.verticles.swarm.RoleStores;
-import shoal.verticles.config.ProfileException;
-import shoal.verticles.swarm.Orders;
-import shoal.codec.models.ModelList;
-import shoal.codec.models.ModelEntry;
-import shoal.verticles.membership.ModelBook;
-import java.util.Map;
-import shoal.verticles.cli.machine.MachineStore;
+import java.io.IOException;
 import java.util.List;
+import java.util.Map;
+import shoal.codec.member.Charter;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelList;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.machine.MachineStore;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.membership.ModelBook;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.models.SwarmChange;
+import shoal.verticles.service.UserService;
+import shoal.verticles.swarm.Orders;
+import shoal.verticles.swarm.RoleStores;
+import shoal.verticles.swarm.SavedSettings;
+import shoal.verticles.swarm.SettingScope;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-import java.io.IOException;
-import shoal.verticles.cli.common.ErrorLine;
-import shoal.codec.member.Charter;
-import shoal.verticles.config.Home;
 import tools.jackson.databind.node.MissingNode;
+
 /** Makes a member the owner of a new swarm, which has the name, the settings and the models of its old one. */
 record Successor(MachineStore member) {
     void found() throws IOException, InterruptedException {
         requireOrphaned();
         if (Home.ofUser().directory() != null && UserService.ofSystem().isInstalledFor(member.path())) {
-            throw new ProfileException("a service starts this machine as a member. Run shoal service uninstall, found the successor, and then install it again.");
+            throw new ProfileException(
+                    "a service starts this machine as a member. Run shoal service uninstall, found the successor, and then install it again.");
         }
         DownCommand.end(member);
         RoleStores.migrate(member.path());
@@ -38,23 +40,48 @@ record Successor(MachineStore member) {
             settings = settings.with(each.getKey(), JsonMapper.shared().readTree(each.getValue()));
         }
         settings.write();
-        List<ModelEntry> listed = old.models().list().listed().stream().filter(entry -> entry.files() != null).toList();
-        ModelBook.write(member.path(), new ModelList(listed.stream().map(ModelEntry::inherited).toList()));
+        List<ModelEntry> listed = old.models().list().listed().stream()
+                .filter(entry -> entry.files() != null)
+                .toList();
+        ModelBook.write(
+                member.path(),
+                new ModelList(listed.stream().map(ModelEntry::inherited).toList()));
         new SwarmChange(member.path()).carryOver(old.machine());
-        SwarmBook.found(member.path(), new Charter(charter.name(), charter.cluster(), charter.isPrivate(), List.of(), charter.relays(), List.of(), 0), old.name());
-        say("This machine now owns the successor of \"" + charter.name() + "\"" + (charter.isPrivate() ? ", which is private too" : "")
+        SwarmBook.found(
+                member.path(),
+                new Charter(
+                        charter.name(),
+                        charter.cluster(),
+                        charter.isPrivate(),
+                        List.of(),
+                        charter.relays(),
+                        List.of(),
+                        0),
+                old.name());
+        say("This machine now owns the successor of \"" + charter.name() + "\""
+                + (charter.isPrivate() ? ", which is private too" : "")
                 + ". The other members follow with the invitation below, and keep their files.");
-        listed.stream().filter(ModelEntry::withheld).forEach(entry -> say("The system prompt and parameters of " + entry.name() + " were on the old owner's machine alone. It runs without them."));
+        listed.stream()
+                .filter(ModelEntry::withheld)
+                .forEach(entry -> say("The system prompt and parameters of " + entry.name()
+                        + " were on the old owner's machine alone. It runs without them."));
     }
 
     /** Only the owner coordinates a private swarm, so there no other administrator can help. */
     private void requireOrphaned() throws IOException {
         boolean isPrivate = member.book().roster().charter().isPrivate();
-        JsonNode members = member.isRunning() ? member.give(Orders.order("members")).path("members") : MissingNode.getInstance();
+        JsonNode members =
+                member.isRunning() ? member.give(Orders.order("members")).path("members") : MissingNode.getInstance();
         for (JsonNode other : members) {
-            boolean leads = other.path("role").asString().equals("owner") || !isPrivate && other.path("administrator").asBoolean(false);
-            if (leads && other.path("online").asBoolean(false) && !other.path("id").asString().equals(member.book().machine().toHex())) {
-                throw new ProfileException(other.path("name").asString() + " is online and administers \"" + member.swarmName() + "\", which therefore needs no successor.");
+            boolean leads = other.path("role").asString().equals("owner")
+                    || !isPrivate && other.path("administrator").asBoolean(false);
+            if (leads
+                    && other.path("online").asBoolean(false)
+                    && !other.path("id")
+                            .asString()
+                            .equals(member.book().machine().toHex())) {
+                throw new ProfileException(other.path("name").asString() + " is online and administers \""
+                        + member.swarmName() + "\", which therefore needs no successor.");
             }
         }
     }

@@ -30,8 +30,8 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.TemplateFile;
-import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.swarm.MachineSettings;
 import shoal.verticles.swarm.Orders;
@@ -91,7 +91,10 @@ public final class UpCommand implements Callable<Integer> {
                     "A Jinja chat template, for a model that has none or a wrong one. It is remembered until the model is named again.")
     private @Nullable Path chatTemplate;
 
-    @Option(names = "--successor", description = "On a member whose swarm has lost all its administrators: found its successor, with the same models.")
+    @Option(
+            names = "--successor",
+            description =
+                    "On a member whose swarm has lost all its administrators: found its successor, with the same models.")
     private boolean successor;
 
     @Mixin
@@ -108,7 +111,9 @@ public final class UpCommand implements Callable<Integer> {
             return CommandLine.ExitCode.OK;
         }
         if (successor) {
-            MachineStore member = Optional.ofNullable(machineOptions.membership()).orElseThrow(() -> new ProfileException("this machine is no member of a swarm that it could succeed. Leave --successor out."));
+            MachineStore member = Optional.ofNullable(machineOptions.membership())
+                    .orElseThrow(() -> new ProfileException(
+                            "this machine is no member of a swarm that it could succeed. Leave --successor out."));
             new Successor(member).found();
             machineOptions.useStore(member.path());
         }
@@ -120,13 +125,16 @@ public final class UpCommand implements Callable<Integer> {
             throw new ProfileException(chosen.store() + " belongs to a member of \""
                     + before.get().roster().charter().name()
                     + "\", and a swarm has one owner. Leave that swarm first (shoal leave), or pass --store DIR."
- + " If its owner is lost for good, pass --successor.");
+                    + " If its owner is lost for good, pass --successor.");
         }
         if (before.isEmpty() && new SwarmChange(chosen.store()).hasHistory()) {
             MachineOptions.enter(
                     chosen.store(), SwarmBook.machineKey(chosen.store()).nodeId(), true);
         }
-        @Nullable Charter earlier = before.map(book -> book.administration().signedRoster().charter()).orElse(null);
+        @Nullable
+        Charter earlier = before.map(
+                        book -> book.administration().signedRoster().charter())
+                .orElse(null);
         boolean staysPrivate = isPrivate(earlier);
         chosen.requireFits(staysPrivate, "Leave --public out, or pass --no-private.");
         var access = new LinkAccess(
@@ -191,7 +199,6 @@ public final class UpCommand implements Callable<Integer> {
                 // An invitation is a secret, and a log is none.
                 new OwnerConsole(machine, book, out, !withoutInvitation && !machineOptions.isUnattended()).start();
                 machine.run();
-                throw new IOException("an administrator of \"" + charter.name() + "\" has removed this machine. It can join again with a new invitation.");
             } finally {
                 out.show("");
                 MachineOptions.silenceLog();

@@ -42,7 +42,7 @@ class WebDownloadTest {
             var download = new WebDownload(address, directory, directory, 0, new TransferProgress(true));
             var refused = assertThrows(IOException.class, () -> download.run(CLIENT));
             assertTrue(
-                    String.valueOf(refused.getMessage()).startsWith("model.gguf needs 17,592,186,044,416 bytes in "),
+                    String.valueOf(refused.getMessage()).startsWith("model.gguf needs 17592 GB in "),
                     refused::getMessage);
         } finally {
             server.stop(0);

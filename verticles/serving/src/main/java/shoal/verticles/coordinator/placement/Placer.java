@@ -322,12 +322,12 @@ public final class Placer {
         } else if (secret > ownHere) {
             why = String.format(
                     Locale.ROOT,
-                    "%s must stay on the nodes of coordinator.privateNodes and need %,d bytes; these have %,d. Add a private node, or take a smaller model.",
+                    "%s must stay on the private machines (the owner's, or coordinator.privateNodes) and need %s; these have %s. Offer more memory there, or take a smaller model.",
                     secret == all
                             ? "all layers of this model see token ids or choose tokens, so they"
                             : "the layers that see token ids or choose tokens",
-                    secret,
-                    ownHere);
+                    ByteSize.text(secret),
+                    ByteSize.text(ownHere));
         } else if (!diskLimits.isEmpty() && here >= all) {
             why =
                     "the model is divided among several disks, and a machine with a share is off or has too little memory for it. shoal list shows them.";

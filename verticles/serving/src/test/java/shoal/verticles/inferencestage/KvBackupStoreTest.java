@@ -39,7 +39,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.TinyModels;
 
 /** What a node that stands by keeps of another one's keys and values, and what it refuses. */
-class KvReplicaStoreTest {
+class KvBackupStoreTest {
     private static final LayerRange LAYERS = new LayerRange(0, 3);
 
     private static Kernels kernels;
@@ -92,7 +92,7 @@ class KvReplicaStoreTest {
     /** To the last bit, though they came in parts. */
     @Test
     void whatIsTakenUpIsWhatWasComputed() {
-        try (var shelf = new KvReplicaStore(1 << 26);
+        try (var shelf = new KvBackupStore(1 << 26);
                 SequenceMemory memory = computed(70)) {
             shelf.put(stage, SENDER, frame(5, 0, 16, bytes(memory, 0, 16)));
             shelf.put(stage, SENDER, frame(5, 16, 48, bytes(memory, 16, 48)));
@@ -113,7 +113,7 @@ class KvReplicaStoreTest {
 
     @Test
     void onlyWhatGoesOnIsKept() {
-        try (var shelf = new KvReplicaStore(1 << 26);
+        try (var shelf = new KvBackupStore(1 << 26);
                 SequenceMemory memory = computed(64)) {
             shelf.put(stage, SENDER, frame(5, 16, 16, bytes(memory, 16, 16)));
             assertEquals(Map.of(), shelf.held(7, stage, SENDER::equals).positions(), "without its beginning");
@@ -133,7 +133,7 @@ class KvReplicaStoreTest {
     void whatWasAddedToLongestAgoGoesFirst() {
         try (SequenceMemory memory = computed(64)) {
             byte[] page = bytes(memory, 0, 16);
-            try (var shelf = new KvReplicaStore(3L * page.length)) {
+            try (var shelf = new KvBackupStore(3L * page.length)) {
                 for (long session = 1; session <= 3; session++) {
                     shelf.put(stage, SENDER, frame(session, 0, 16, page));
                 }
@@ -150,7 +150,7 @@ class KvReplicaStoreTest {
                 shelf.drop(stage);
                 assertEquals(0, shelf.sizeBytes());
             }
-            try (var none = new KvReplicaStore(0)) {
+            try (var none = new KvBackupStore(0)) {
                 none.put(stage, SENDER, frame(1, 0, 16, page));
                 assertEquals(Map.of(), none.held(7, stage, SENDER::equals).positions());
             }
@@ -159,7 +159,7 @@ class KvReplicaStoreTest {
 
     @Test
     void whatIsNoSuchPageIsRefused() {
-        try (var shelf = new KvReplicaStore(1 << 26);
+        try (var shelf = new KvBackupStore(1 << 26);
                 SequenceMemory memory = computed(64)) {
             byte[] page = bytes(memory, 0, 16);
             byte[] flipped = page.clone();
@@ -195,7 +195,7 @@ class KvReplicaStoreTest {
                     "order",
                     ByteBuffer.wrap(state, offset, half));
             for (int room = 1; room <= 2; room++) {
-                try (var shelf = new KvReplicaStore((long) room * state.length)) {
+                try (var shelf = new KvBackupStore((long) room * state.length)) {
                     shelf.put(recurrent, SENDER, part.apply(256, 0));
                     shelf.put(recurrent, SENDER, part.apply(256, half));
                     shelf.put(recurrent, SENDER, part.apply(512, 0));
@@ -216,8 +216,7 @@ class KvReplicaStoreTest {
                 }
             }
             assertThrows(
-                    MalformedException.class,
-                    () -> new KvReplicaStore(half).put(recurrent, SENDER, part.apply(256, 0)));
+                    MalformedException.class, () -> new KvBackupStore(half).put(recurrent, SENDER, part.apply(256, 0)));
         }
     }
 }

@@ -36,7 +36,7 @@ import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.Peers;
 
 /** A coordinator's side of loading on demand: it reports how it is, and shares its nodes with other models and replicas. One event loop. */
-final class Tenancy {
+final class LoadReporter {
     private static final long LEAST_MEETING_MILLIS = 500;
 
     /** A placement without a late machine may send a model's bytes once more, so a large model waits longer: a second for each gigabyte. */
@@ -67,7 +67,7 @@ final class Tenancy {
     private boolean isDue;
     private boolean ended;
 
-    Tenancy(
+    LoadReporter(
             Peers peers,
             Profile profile,
             CoordinatorDriver driver,

@@ -22,8 +22,8 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 
 /** Stages share the memory of devices, and move between them and the CPU in the middle of a sequence. */
-public class TenantsTest {
-    private static final int UNTIL_IDLE = Tenants.IDLE_BATCHES;
+public class DeviceSharesTest {
+    private static final int UNTIL_IDLE = DeviceShares.IDLE_BATCHES;
 
     /** A sequence whose every step must give what it gave on a device of its own. */
     private record Answer(Stage stage, SequenceMemory sequence, List<float[]> expected, float tolerance) {
@@ -87,15 +87,15 @@ public class TenantsTest {
                 assertTrue(((GgmlStage) newer.compiled()).counts().splits() <= 2);
                 second.goOn(1);
                 assertEquals(List.of(layers, 0), onTheCpu(older, newer));
-                for (int turn = 0; turn <= Tenants.IDLE_BATCHES; turn++) {
+                for (int turn = 0; turn <= DeviceShares.IDLE_BATCHES; turn++) {
                     first.goOn(1);
                     second.goOn(1);
                     assertEquals(List.of(layers - 1, 0), onTheCpu(older, newer));
                 }
-                clock.addAndGet(Tenants.IDLE_NANOS);
+                clock.addAndGet(DeviceShares.IDLE_NANOS);
                 first.goOn(1);
                 assertEquals(List.of(0, layers), onTheCpu(older, newer));
-                clock.addAndGet(Tenants.IDLE_NANOS);
+                clock.addAndGet(DeviceShares.IDLE_NANOS);
                 second.goOn(1);
                 assertEquals(List.of(layers, 0), onTheCpu(older, newer));
             }
@@ -107,7 +107,7 @@ public class TenantsTest {
     }
 
     private static GgmlKernels withClock(GgmlKernels kernels, AtomicLong nanos) {
-        kernels.call((device, _) -> device.tenants.clock = nanos::get);
+        kernels.call((device, _) -> device.shares.clock = nanos::get);
         return kernels;
     }
 

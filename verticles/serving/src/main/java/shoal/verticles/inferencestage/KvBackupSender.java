@@ -17,8 +17,8 @@ import shoal.verticles.peer.Peers;
  * Nothing waits for it: one frame is under way at a time, for a quarter of the time at most, and what could not be sent in time is not
  * missed. One event loop.
  */
-final class KvReplicaSender {
-    private static final Logger LOG = LoggerFactory.getLogger(KvReplicaSender.class);
+final class KvBackupSender {
+    private static final Logger LOG = LoggerFactory.getLogger(KvBackupSender.class);
 
     /** After a frame the way is left to others for so many times the time that it took. */
     private static final int PAUSE_TO_FRAME = 3;
@@ -32,11 +32,11 @@ final class KvReplicaSender {
     private final PipelineStage stage;
     private final String order;
     private @Nullable Contact target;
-    private @Nullable ReplicaStream stream;
+    private @Nullable KvBackupStream stream;
     private boolean busy;
 
     /** @param order in which the kernels here add numbers */
-    KvReplicaSender(Vertx vertx, Peers endpoint, ComputeThread compute, PipelineStage stage, String order) {
+    KvBackupSender(Vertx vertx, Peers endpoint, ComputeThread compute, PipelineStage stage, String order) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.compute = compute;
@@ -67,7 +67,7 @@ final class KvReplicaSender {
                         return;
                     }
                     compute.execute(stage::copyAnew);
-                    stream = new ReplicaStream(
+                    stream = new KvBackupStream(
                             vertx, opened, refusal -> refused(node, refusal), () -> closed(node, task));
                     look(task);
                 })
@@ -102,7 +102,7 @@ final class KvReplicaSender {
 
     /** Sends what is new, if nothing is under way. */
     void look(Command.ExecuteTask task) {
-        ReplicaStream open = stream;
+        KvBackupStream open = stream;
         if (open == null || busy) {
             return;
         }
@@ -131,16 +131,16 @@ final class KvReplicaSender {
 
     /** These sessions have ended. */
     void release(long pipeline, int beforeMicroBatch, List<Long> sessions) {
-        ReplicaStream open = stream;
+        KvBackupStream open = stream;
         if (open != null && !sessions.isEmpty()) {
             open.send(new Frame.Release(pipeline, beforeMicroBatch, sessions));
         }
     }
 
-    /** The stage has no replica any more. */
+    /** The stage has no KV backup any more. */
     void end() {
         target = null;
-        ReplicaStream open = stream;
+        KvBackupStream open = stream;
         stream = null;
         if (open != null) {
             open.end();

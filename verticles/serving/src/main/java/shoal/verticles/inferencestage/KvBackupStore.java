@@ -23,7 +23,7 @@ import shoal.codec.wire.Frame;
  * Copies of the keys and values of stages that this node stands by for: of each session whole pages, from its first position on, and
  * one snapshot if the stage needs any. Bounded: what was added to longest ago goes first. On the computing thread alone.
  */
-final class KvReplicaStore implements AutoCloseable {
+final class KvBackupStore implements AutoCloseable {
     /** How much the latest measurement counts. */
     private static final double GAIN = 0.125;
 
@@ -56,7 +56,7 @@ final class KvReplicaStore implements AutoCloseable {
     }
 
     /** @param maxBytes what all copies may take; 0 keeps none */
-    KvReplicaStore(long maxBytes) {
+    KvBackupStore(long maxBytes) {
         this.maxBytes = maxBytes;
     }
 
@@ -206,7 +206,8 @@ final class KvReplicaStore implements AutoCloseable {
      * The first positions of a session, in memory of the stage's, which is the caller's; they leave the shelf. Null if so many are not
      * here.
      */
-    @Nullable SequenceMemory take(long pipeline, Stage stage, Predicate<NodeId> senders, long session, int positions) {
+    @Nullable
+    SequenceMemory take(long pipeline, Stage stage, Predicate<NodeId> senders, long session, int positions) {
         Key key = copies.sequencedKeySet().reversed().stream()
                 .filter(each -> each.session() == session && each.isOf(pipeline, stage, senders))
                 .findFirst()

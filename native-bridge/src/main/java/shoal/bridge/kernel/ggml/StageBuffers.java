@@ -16,8 +16,8 @@ import shoal.bridge.kernel.device.DeviceException;
 import shoal.codec.gguf.GgmlType;
 
 /** What a stage keeps on its back ends: weights, cache and graphs. Only the {@link GgmlThread} calls it. */
-final class Residence implements AutoCloseable {
-    private static final System.Logger LOG = System.getLogger(Residence.class.getName());
+final class StageBuffers implements AutoCloseable {
+    private static final System.Logger LOG = System.getLogger(StageBuffers.class.getName());
 
     /** Drafts and concurrent answers vary the size of a step, so several small graphs are kept. Of the large ones, the last is. */
     private static final int MOST_GRAPHS = 8;
@@ -53,18 +53,18 @@ final class Residence implements AutoCloseable {
     private int graphsBuilt;
 
     /** @param host ggml's CPU back end, which may be the device too */
-    Residence(StageProgram program, Backend device, Backend host) {
+    StageBuffers(StageProgram program, Backend device, Backend host) {
         this.program = program;
         this.device = device;
         this.host = host;
         cache = new StageCache(program.cache(), this::dropGraphs);
-        capacity = device.tenants.measure();
+        capacity = device.shares.measure();
         whole = new MemoryPlan(program, capacity).share(program.cache().layers());
         weights = emptyWeights(device);
         hostWeights = emptyWeights(host);
-        offeredBytes = device.tenants.roomBeside(this);
+        offeredBytes = device.shares.roomBeside(this);
         share = shareOf(offeredBytes);
-        device.tenants.add(this);
+        device.shares.add(this);
     }
 
     private StageWeights emptyWeights(Backend backend) {
@@ -101,7 +101,7 @@ final class Residence implements AutoCloseable {
      * @param working whether a batch of a request comes next
      */
     void advance(boolean working) {
-        Tenants all = device.tenants;
+        DeviceShares all = device.shares;
         if (working) {
             all.noteBatch(this);
         }
@@ -145,7 +145,7 @@ final class Residence implements AutoCloseable {
     boolean evictIdle() {
         renewWeights(); // Their tensors may point into buffers that ggml has freed again.
 
-        return device.tenants.makeRoom(this, () -> false);
+        return device.shares.makeRoom(this, () -> false);
     }
 
     /** Moves to the CPU for good. */
@@ -257,7 +257,7 @@ final class Residence implements AutoCloseable {
             return host;
         }
         BooleanSupplier fits = () -> bytes <= device.room();
-        device.tenants.makeRoom(this, fits);
+        device.shares.makeRoom(this, fits);
         if (fits.getAsBoolean()) {
             return device;
         }
@@ -328,7 +328,7 @@ final class Residence implements AutoCloseable {
 
     @Override
     public void close() {
-        device.tenants.remove(this);
+        device.shares.remove(this);
         dropWeights();
         cache.close();
     }

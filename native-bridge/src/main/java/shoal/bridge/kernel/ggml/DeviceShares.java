@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * Shares a device among the stages on it: other models, spares, and an old cut of layers that move. A newcomer gets what is left, and more
  * when another leaves or is idle. Only the {@link GgmlThread} calls it.
  */
-final class Tenants {
+final class DeviceShares {
     /** A stage is idle once others have computed so many batches without it. Stages that take turns then stay where they are. */
     static final int IDLE_BATCHES = 16;
 
@@ -24,47 +24,47 @@ final class Tenants {
     private final Backend device;
 
     /** Each one's last batch, the oldest first. */
-    private final SequencedMap<Residence, Use> lastBatches = new LinkedHashMap<>();
+    private final SequencedMap<StageBuffers, Use> lastBatches = new LinkedHashMap<>();
 
-    private @Nullable Residence working;
+    private @Nullable StageBuffers working;
     private long batches;
     private long capacity;
 
-    Tenants(Backend device) {
+    DeviceShares(Backend device) {
         this.device = device;
     }
 
     /** Returns the memory that a stage would have alone. Graphs go first, since their buffers would count as another program's. */
     long measure() {
-        lastBatches.keySet().forEach(Residence::dropGraphs);
+        lastBatches.keySet().forEach(StageBuffers::dropGraphs);
         capacity = device.capacity();
         return capacity;
     }
 
-    void add(Residence one) {
+    void add(StageBuffers one) {
         lastBatches.put(one, new Use(batches, clock.getAsLong()));
     }
 
-    void remove(Residence one) {
+    void remove(StageBuffers one) {
         lastBatches.remove(one);
         working = working == one ? null : working;
     }
 
-    long roomBeside(Residence one) {
+    long roomBeside(StageBuffers one) {
         return capacity
                 - lastBatches.keySet().stream()
                         .filter(other -> other != one)
-                        .mapToLong(Residence::claimedBytes)
+                        .mapToLong(StageBuffers::claimedBytes)
                         .sum();
     }
 
-    void noteBatch(Residence one) {
+    void noteBatch(StageBuffers one) {
         working = one;
         lastBatches.putLast(one, new Use(++batches, clock.getAsLong()));
     }
 
     /** Moves idle stages to the CPU until there is enough, if this one computed the last batch. Returns whether any has moved. */
-    boolean makeRoom(Residence one, BooleanSupplier enough) {
+    boolean makeRoom(StageBuffers one, BooleanSupplier enough) {
         boolean moved = false;
         if (one == working) {
             for (var other : lastBatches.entrySet()) {

@@ -12,12 +12,12 @@ import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.FrameStream;
 
 /** The stream from a stage to its spare. Across a network it forms no queue, if the spare knows slices. One event loop. */
-final class ReplicaStream {
+final class KvBackupStream {
     private final FrameStream stream;
     private final @Nullable MachineDriver<PacedFrames.Input, PacedFrames.Effect> paced;
     private Promise<Void> arrival = Promise.promise();
 
-    ReplicaStream(Vertx vertx, FrameStream stream, Consumer<Frame.Refused> refused, Runnable closed) {
+    KvBackupStream(Vertx vertx, FrameStream stream, Consumer<Frame.Refused> refused, Runnable closed) {
         this.stream = stream;
         paced = stream.peer().has(Feature.URGENCY) && stream.peer().crossesNetwork()
                 ? new MachineDriver<>(

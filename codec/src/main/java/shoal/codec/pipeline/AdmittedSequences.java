@@ -13,7 +13,7 @@ import shoal.codec.wire.SamplingState;
  * admits waiting sequences as pages become free. When pages run out, it evicts cached sequences, then optional
  * snapshots, and then preempts the youngest sequence.
  */
-final class Residents {
+final class AdmittedSequences {
     /** A sequence is admitted only if it can grow by this many positions. */
     private static final int GROWTH = 64;
 
@@ -33,7 +33,7 @@ final class Residents {
     private final List<Long> released = new ArrayList<>();
     private long reused;
 
-    Residents(int maxActive, int maxKept) {
+    AdmittedSequences(int maxActive, int maxKept) {
         this.maxActive = maxActive;
         this.maxKept = maxKept;
     }
