@@ -86,7 +86,7 @@ record StatusRoutes(
         if (leader != null) {
             json.putObject("coordinator")
                     .put("id", leader.toHex())
-                    .put("name", models.pictures().names().byShortId().getOrDefault(leader.toShortHex(), ""));
+                    .put("name", models.pictures().nameOf(leader));
         }
         return json;
     }

@@ -14,6 +14,7 @@ import shoal.verticles.coordinator.model.ModelOrigin;
  *
  * @param profile names the model, and has the keys that it is served with
  * @param isDefault whether it takes the streams and envelopes that name no model
+ * @param warmsUp false where a request waits already
  * @param generators the swarm's models that generate text
  */
 public record Coordination(
@@ -21,6 +22,7 @@ public record Coordination(
         ModelPreset preset,
         ModelOrigin origin,
         boolean isDefault,
+        boolean warmsUp,
         Supplier<List<Frame.FileEntry>> generators) {
     ModelPreset withOwnTemplate() throws IOException {
         String file = profile.coordinator().chatTemplate();

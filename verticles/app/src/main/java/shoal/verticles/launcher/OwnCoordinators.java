@@ -40,8 +40,8 @@ public final class OwnCoordinators {
     /** That of the coordinator's role. */
     void start(Profile profile) throws IOException {
         start(
-                new Coordination(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, List::of),
-                new ResidencyEffect.Start(0, "", false, false, List.of()),
+                new Coordination(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of),
+                new ResidencyEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
                 runner -> process.bus()
                         .tell(
                                 Addresses.PICTURE_NEWS,
@@ -61,7 +61,7 @@ public final class OwnCoordinators {
         CommandBus bus = process.bus().ofCoordinator(isFirst ? 0 : ++indexes);
         var coordinator = new CoordinatorVerticle(quic, bus, wish.profile(), wish.withOwnTemplate())
                 .tracedBy(tracer)
-                .inMachine(wish.origin(), wish.generators(), task, listener, groups);
+                .inMachine(wish.origin(), wish.generators(), task, wish.warmsUp(), listener, groups);
         List<String> deployments = List.of(
                 process.deploy(new Sleepers(quic, bus, wish.profile().cluster().name())),
                 process.deploy(quic.beside(coordinator)));

@@ -25,7 +25,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.bus.Addresses;
@@ -40,7 +39,6 @@ import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.inferencestage.StageHost;
-import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.quic.QuicEndpoint;
@@ -65,7 +63,7 @@ public final class RoleProcess {
     private final Role role;
     private final String software;
     private final boolean events;
-    private final @Nullable SwarmBook book;
+    private final Parts parts;
     private final CompletableFuture<Boolean> ready = new CompletableFuture<>();
     private final CompletableFuture<Boolean> end = new CompletableFuture<>();
     private final Thread atExit = Thread.ofPlatform().name("drain").unstarted(this::stop);
@@ -100,7 +98,7 @@ public final class RoleProcess {
 
     /** @param events whether to tell on standard output what happens, one JSON object a line */
     public RoleProcess(Profile profile, Role role, String software, boolean events) {
-        this(profile, role, software, events, null);
+        this(profile, new Parts.OfRole(role), software, events);
     }
 
     /**
@@ -115,16 +113,16 @@ public final class RoleProcess {
             SwarmBook book,
             Consumer<RoleProcess> beforeApi,
             Consumer<CommandBus> listener) {
-        var machine = new RoleProcess(profile, Role.NODE, software, false, book);
+        var machine = new RoleProcess(profile, new Parts.OfMachine(book), software, false);
         machine.beforeApi = beforeApi;
         machine.beforeVerticles = listener;
         return machine;
     }
 
-    private RoleProcess(Profile profile, Role role, String software, boolean events, @Nullable SwarmBook book) {
-        this.book = book;
+    private RoleProcess(Profile profile, Parts parts, String software, boolean events) {
+        this.parts = parts;
         this.profile = profile;
-        this.role = role;
+        role = parts.role();
         this.software = software;
         this.events = events;
     }
@@ -184,10 +182,6 @@ public final class RoleProcess {
     /** Starts a machine's clustered event bus now, and not only when a role comes. */
     public void openBus() {
         busOpener.run();
-    }
-
-    private boolean isRendezvous() {
-        return role == Role.RENDEZVOUS || book != null && book.isOwner();
     }
 
     /** Tells it to end, as a signal would. */
@@ -303,7 +297,7 @@ public final class RoleProcess {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         SavedTable table = SavedTable.read(
                 profile.store().directoryPath(), profile.cluster().name(), bootstrap);
-        boolean isFirst = bootstrap.isEmpty() && isRendezvous();
+        boolean isFirst = bootstrap.isEmpty() && parts.isRendezvous();
         if (bootstrap.isEmpty() && !isFirst && table.contacts().isEmpty()) {
             throw new ProfileException(
                     "a " + role.text() + " needs an address to know first. Pass --bootstrap HOST:PORT.");
@@ -321,16 +315,16 @@ public final class RoleProcess {
         LOG.info("[HASH] SHA-256 of blocks by {} ({})", hashing.hasher().name(), hashing.reason());
         ShardStore opened = ShardStore.open(directory, profile.store().shardsPath(), hashing.hasher());
         opened.limit(profile.store().quotaBytes());
-        if (book != null && profile.store().quotaBytes() == 0) {
+        if (parts.isMachine() && profile.store().quotaBytes() == 0) {
             opened.keepReserve();
         }
         store = opened;
-        if (role == Role.NODE && (book == null || book.right().includes(Right.COMPUTE))) {
+        if (parts.computes()) {
             host = new StageHost(profile.compute(), directory, aroundKernels);
             loadPinnedShard(opened, host);
         }
         // A member knows its swarm already, and must start while the owner's machine is off.
-        Frame.Welcome welcome = isFirst || book != null
+        Frame.Welcome welcome = isFirst || parts.isMachine()
                 ? null
                 : Bootstrap.awaitWelcome(
                         bootstrap,
@@ -343,7 +337,7 @@ public final class RoleProcess {
                 ? null
                 : Path.of(profile.cluster().secretFile());
         if (secret == null
-                && book == null
+                && !parts.isMachine()
                 && welcome != null
                 && !welcome.secretProof().equals(Hash256.ZERO)) {
             // A swarm with invitations has admitted this role by the local secret. It must not be a way in for others.
@@ -381,12 +375,13 @@ public final class RoleProcess {
             end.complete(true);
         });
         beforeVerticles.accept(bus);
-        if (book != null && book.isOwner()) {
+        if (parts.isMachine() && parts.isRendezvous()) {
             bus.answerLocally(Addresses.MODEL_LINK, this::linkOf);
         }
-        OwnTracker own = isRendezvous() && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
+        OwnTracker own =
+                parts.isRendezvous() && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
         tracker = own;
-        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own, tracer);
+        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, parts, table, own, tracer);
         var coordinating = new OwnCoordinators(now, tracer);
         coordinators = coordinating;
         verticles.all(aroundComputing.apply(quic), aroundKernels).forEach(now::deploy);
@@ -438,7 +433,7 @@ public final class RoleProcess {
     private Running connect(
             Identity identity, @Nullable ClusterSecret secret, OwnAddresses addresses, Frame.@Nullable Welcome welcome)
             throws IOException {
-        OwnAddresses.Choice own = book == null && addresses.joinsBus(welcome) ? addresses.choose(welcome) : null;
+        OwnAddresses.Choice own = !parts.isMachine() && addresses.joinsBus(welcome) ? addresses.choose(welcome) : null;
         var started = new ProcessBus(
                 profile, role, identity.nodeId(), secret, own, welcome == null ? List.of() : welcome.busMembers());
         processBus = started;
@@ -448,14 +443,12 @@ public final class RoleProcess {
         var now = new Running(quic, bus, profile, Objects.requireNonNull(store));
         running = now;
         EnvelopeStreams streams = started.carry(now);
-        if (book != null && profile.cluster().eventBus()) {
+        if (parts.isMachine() && profile.cluster().eventBus()) {
             busOpener = () -> started.open(now, streams);
             quic.openBusOnDemand(() -> started.open(now, streams));
         }
-        await(RelayStart.start(quic, profile, isRendezvous() ? Role.RENDEZVOUS : role));
-        if (book != null) {
-            now.deploy(new MembershipVerticle(quic, bus, book));
-        }
+        await(RelayStart.start(quic, profile, parts.isRendezvous() ? Role.RENDEZVOUS : role));
+        parts.firstVerticles(quic, bus).forEach(now::deploy);
         return now;
     }
 
@@ -468,7 +461,7 @@ public final class RoleProcess {
                 secret,
                 software,
                 QuicEndpoint.PROTOCOL,
-                book == null ? null : book.admission());
+                parts.admission());
     }
 
     private @Nullable ClusterSecret secret() throws IOException {
@@ -508,10 +501,7 @@ public final class RoleProcess {
      * to it, ends at the same time.
      */
     private void handOver(Running now) {
-        if (host == null
-                || book != null && (book.right() == Right.GUEST || book.isOwner())
-                || inHaste
-                || profile.cluster().drainSeconds() == 0) {
+        if (host == null || !parts.handsOver() || inHaste || profile.cluster().drainSeconds() == 0) {
             return;
         }
         Signals.on("TERM", () -> Runtime.getRuntime().halt(TERMINATED));

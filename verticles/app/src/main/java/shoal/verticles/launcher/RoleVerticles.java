@@ -3,7 +3,6 @@ package shoal.verticles.launcher;
 import io.vertx.core.Deployable;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -14,7 +13,6 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.audit.AuditVerticle;
@@ -32,7 +30,6 @@ import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.link.LinkVerticle;
-import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.picture.PictureVerticle;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -57,7 +54,6 @@ import shoal.verticles.wake.WakeVerticle;
  * Lists the verticles that a role or a machine runs, but for its {@link OwnCoordinators}.
  *
  * @param stages null where nothing is computed: for every role but a node, and for a member that was not invited to compute
- * @param book null in a cluster without invitations
  * @param tracker null unless this is a rendezvous or an owner's machine with tracker.enabled
  *
  */
@@ -69,7 +65,7 @@ record RoleVerticles(
         CommandBus bus,
         ShardStore files,
         @Nullable StageHost stages,
-        @Nullable SwarmBook book,
+        Parts parts,
         SavedTable table,
         @Nullable OwnTracker tracker,
         Tracer tracer) {
@@ -86,13 +82,7 @@ record RoleVerticles(
         if (role == Role.COORDINATOR || stages != null) {
             all.add(new AuditVerticle(quic, bus, profile, files, aroundKernels));
         }
-        all.add(new DhtVerticle(
-                        quic,
-                        bus,
-                        bootstrap,
-                        profile.cluster().name(),
-                        book == null ? role : book.admission().role(role),
-                        book == null ? InstantSource.system() : book.clock())
+        all.add(new DhtVerticle(quic, bus, bootstrap, profile.cluster().name(), parts.announcedRole(), parts.clock())
                 .remembering(table));
         if (role != Role.COORDINATOR) {
             all.add(new PieceServerVerticle(quic, files, bus, profile));
@@ -102,7 +92,7 @@ record RoleVerticles(
             all.add(new FileServerVerticle(
                     files, bus, profile.upload(), profile.upload().httpHost(), httpPort));
         }
-        if (role == Role.RENDEZVOUS || book != null && book.isOwner()) {
+        if (parts.isRendezvous()) {
             // Even without push.allow, it names the key that would need it.
             all.add(new PushVerticle(quic, files, bus, profile));
         }
@@ -121,17 +111,17 @@ record RoleVerticles(
                     quic, bus, profile, files, new GroupHost(stages.kernels(), stages::findOpen, stages::helped)));
             all.add(new ProjectorVerticle(computing, bus, profile, files));
         }
-        if (book != null) {
+        if (parts.isMachine()) {
             all.add(new AwakeVerticle(bus, stages == null ? () -> false : () -> !stages.isIdle(), SleepLock::take));
         }
         BooleanSupplier inUse = () -> false;
-        if (book != null && stages != null && profile.compute().givesWay()) {
+        if (parts.isMachine() && stages != null && profile.compute().givesWay()) {
             var courtesy = new CourtesyVerticle(
                     quic.nodeId(), bus, files, profile.compute().threadCount(), () -> !stages.isIdle());
             all.add(courtesy);
             inUse = courtesy::isInUse;
         }
-        if (book != null || role == Role.COORDINATOR) {
+        if (parts.isMachine() || role == Role.COORDINATOR) {
             all.add(new PictureVerticle(quic, bus, profile, stages == null ? 0 : stages.memoryBytes()));
         }
         all.add(new CommandVerticle(quic, bus, profile, role, files, machine(inUse), software));
@@ -169,11 +159,10 @@ record RoleVerticles(
     /** The HTTP server of a coordinator, or of a machine that may ask; it starts last. */
     @Nullable
     ApiVerticle api(OwnCoordinators own) {
-        boolean asks = book == null ? role == Role.COORDINATOR : book.right().includes(Right.ASK);
-        return !asks || !profile.api().enabled()
+        return !parts.servesApi() || !profile.api().enabled()
                 ? null
                 : new ApiVerticle(quic, bus, profile, apiKey())
-                        .withRoster(book != null)
+                        .withRoster(parts.isMachine())
                         .inMachine(
                                 tracker == null ? null : tracker.addresses().getFirst(),
                                 () -> own.all().stream()
@@ -184,7 +173,7 @@ record RoleVerticles(
     }
 
     private CommandVerticle.Machine machine(BooleanSupplier inUse) {
-        String name = book == null ? "" : book.name();
+        String name = parts.name();
         return stages == null
                 ? new CommandVerticle.Machine(
                         name,

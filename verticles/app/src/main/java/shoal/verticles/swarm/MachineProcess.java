@@ -11,7 +11,6 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.Roster;
 import shoal.codec.models.SwarmModel;
@@ -93,16 +92,8 @@ final class MachineProcess implements AutoCloseable {
             SwarmModel model, ResidencyEffect.Start task, BiConsumer<SwarmModel, ProfileReader> keys)
             throws IOException {
         Profile profile = profile(Role.COORDINATOR, reader -> {
-            reader.option("MODEL", "coordinator.model", model.file())
-                    .set("torrent.links=")
-                    .set("coordinator.standby=" + !task.leads());
+            reader.option("MODEL", "coordinator.model", model.file()).option("MODEL", "torrent.links", List.of());
             keys.accept(model, reader);
-            if (model.weights() != null) {
-                reader.set("coordinator.mmproj=" + ProjectorNames.NONE);
-            }
-            if (!model.kept() || task.replica()) {
-                reader.set("coordinator.warmUpSeconds=0"); // A request waits already.
-            }
         });
         ModelOrigin origin = model.weights() instanceof Frame.FileEntry file
                 ? new ModelOrigin(
@@ -119,6 +110,7 @@ final class MachineProcess implements AutoCloseable {
                         .filter(SwarmModel::kept)
                         .limit(1)
                         .allMatch(first -> first.file().equals(model.file())),
+                model.kept() && !task.replica(),
                 book.models()::generators);
     }
 

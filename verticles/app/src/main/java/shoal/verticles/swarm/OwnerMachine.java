@@ -187,6 +187,10 @@ public final class OwnerMachine implements AutoCloseable {
         return machine.here();
     }
 
+    public boolean listensEverywhere() {
+        return settings.profile().quic().isAnyAddress();
+    }
+
     public SwarmView view() {
         return Objects.requireNonNull(view, "it has not started");
     }

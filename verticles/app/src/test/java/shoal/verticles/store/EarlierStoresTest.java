@@ -92,6 +92,9 @@ class EarlierStoresTest {
             Ledger.Entry invited = new Administrator(book).ledger().entries().getFirst();
             assertEquals(Ledger.State.OPEN, invited.state(invited.invitation().issuedAt()));
             assertTrue(invited.invitation().mayCoordinate());
+            assertEquals(
+                    archive.contains("swarm2") ? Map.of("coordinator.queue", "8") : Map.of(),
+                    book.roster().charter().settings());
         }
     }
 
@@ -135,7 +138,9 @@ class EarlierStoresTest {
         SampleStore.write(root, REPOSITORY.resolve("config/node.json"));
         SampleContacts.write(root);
         var charter = new Charter("home", "shoal", false, List.of(), List.of(), List.of("m.gguf"), 1);
-        new Administrator(SwarmBook.found(root, charter, "kitchen")).invite(Right.COMPUTE, Duration.ofDays(1), 1, true);
+        var owner = new Administrator(SwarmBook.found(root, charter, "kitchen"));
+        owner.invite(Right.COMPUTE, Duration.ofDays(1), 1, true);
+        owner.configure("coordinator.queue", "8");
         String ending = "-" + formats() + ".zip";
         Path archive = STORES.resolve(stores().stream()
                 .filter(name -> name.endsWith(ending))

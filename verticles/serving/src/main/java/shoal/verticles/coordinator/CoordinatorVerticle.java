@@ -86,6 +86,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private JournalStreams journal;
     private LoadReporter loading;
     private Future<?> meeting;
+    private boolean warmsUp;
     private boolean stopped;
     private @Nullable Future<Model> search;
 
@@ -112,6 +113,7 @@ public final class CoordinatorVerticle extends VerticleBase {
      * Call it before the verticle is deployed.
      *
      * @param others the swarm's models that generate text, among which one may draft
+     * @param hasTime to warm up, since no request waits yet
      * @param reports is told how this coordinator is, at each change
      * @param shared by the machine's coordinators
      */
@@ -119,11 +121,13 @@ public final class CoordinatorVerticle extends VerticleBase {
             ModelOrigin known,
             Supplier<List<Frame.FileEntry>> others,
             ResidencyEffect.Start given,
+            boolean hasTime,
             Consumer<Runner> reports,
             GroupOrders shared) {
         origin = known;
         generators = others;
         task = given;
+        warmsUp = hasTime;
         listener = reports;
         orders = shared;
         return this;
@@ -134,7 +138,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         var commands = new Commands(bus, endpoint.nodeId());
         driver = new CoordinatorDriver(vertx);
         finder = new ModelFinder(vertx, endpoint, bus, profile, preset, origin);
-        projectors = new ProjectorFinder(vertx, endpoint, bus, profile, origin.projector());
+        projectors = new ProjectorFinder(vertx, endpoint, bus, profile, origin);
         upkeep = new ReconcilerDriver(endpoint, bus, profile, commands, finder, orders, driver);
         journal = new JournalStreams(endpoint, bus, profile, preset, driver);
         stages = new StageStreams(endpoint, commands, driver);
@@ -242,11 +246,11 @@ public final class CoordinatorVerticle extends VerticleBase {
                 model, profile, endpoint, upkeep.members(), upkeep.audits().trust(), drafts);
         var siblings = new SiblingFinder(vertx, bus, profile.compute(), model, drafts);
         boolean wantsSibling = profile.coordinator().drafting() && !drafts.hasModel() && model.embedder() == null;
-        driver.begin(model, new Coordinator(world.settings(), world), this::carryOut, this::failed);
+        driver.begin(model, new Coordinator(world.settings(warmsUp), world), this::carryOut, this::failed);
         upkeep.found(model);
         bus.tell(Addresses.COORDINATES, model.name());
         loading.found();
-        driver.feed(new Succession.Input.Begin(!profile.coordinator().standby()));
+        driver.feed(new Succession.Input.Begin(task.leads()));
         vertx.setPeriodic(1000, _ -> {
             loading.report();
             if (wantsSibling) {

@@ -40,7 +40,7 @@ record ModelSurroundings(
     /** The prefix cache keeps the KV caches of this many finished generations. */
     private static final int MAX_KEPT = 16;
 
-    Coordinator.Settings settings() {
+    Coordinator.Settings settings(boolean warmsUp) {
         Profile.Coordinator wishes = profile.coordinator();
         Embedder embedder = model.embedder();
         var engine = new EngineSettings(
@@ -77,7 +77,7 @@ record ModelSurroundings(
                                 model.manifest().shards().stream()
                                         .mapToLong(ModelManifest.Shard::size)
                                         .sum(),
-                                Duration.ofSeconds(wishes.warmUpSeconds())));
+                                Duration.ofSeconds(warmsUp ? wishes.warmUpSeconds() : 0)));
     }
 
     @Override

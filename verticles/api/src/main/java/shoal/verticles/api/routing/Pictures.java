@@ -10,6 +10,7 @@ import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.member.MachineNames;
+import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.Inventory;
 import shoal.codec.residency.ModelCard;
@@ -90,8 +91,9 @@ public final class Pictures {
         return inventory.model(file);
     }
 
-    public MachineNames names() {
-        return MachineNames.of(inventory.members());
+    /** Empty for a role. */
+    public String nameOf(NodeId machine) {
+        return inventory.member(machine).map(Member::name).orElse("");
     }
 
     /** As {@link Inventory#spell}. */
@@ -104,7 +106,8 @@ public final class Pictures {
         Function<Predicate<Local.NodeState>, Set<NodeId>> ids = which ->
                 state.nodes().stream().filter(which).map(Local.NodeState::node).collect(Collectors.toSet());
         return state.waitsForNodes()
-                ? names().remedy(
+                ? MachineNames.of(inventory.members())
+                        .remedy(
                                 ids.apply(_ -> true),
                                 ids.apply(node -> node.state().equals(Availability.RESTING.text())))
                 : "";

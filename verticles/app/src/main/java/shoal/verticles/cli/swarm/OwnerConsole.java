@@ -141,7 +141,10 @@ final class OwnerConsole {
         if (charter.relays().isEmpty()
                 && charter.addresses().stream()
                         .allMatch(address -> address.host().startsWith("127."))) {
-            out.println("Only this machine can join, since the swarm listens on " + machine.bootstrap() + ".");
+            out.println(
+                    machine.listensEverywhere()
+                            ? "This machine is in no network. Once it is, shoal invite lets others join."
+                            : "Only this machine can join, since the swarm listens on " + machine.bootstrap() + ".");
         } else if (charter.addresses().stream().anyMatch(Reach::isPublic)) {
             if (!router.isEmpty()) {
                 out.println("Other homes can join: " + router + ".");

@@ -25,6 +25,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.model.ModelChoice;
+import shoal.verticles.coordinator.model.ModelOrigin;
 import shoal.verticles.peer.Peers;
 
 /** Finds the model's projector among the files that the bootstraps seed, and reads its header. One event loop. */
@@ -36,15 +37,14 @@ public final class ProjectorFinder {
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final Frame.@Nullable FileEntry given;
+    private final ModelOrigin origin;
     private final Set<String> said = new HashSet<>();
     private @Nullable Found found;
 
     record Found(Frame.FileEntry file, ProjectorConfig config) {}
 
-    public ProjectorFinder(
-            Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, Frame.@Nullable FileEntry given) {
-        this.given = given;
+    public ProjectorFinder(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelOrigin origin) {
+        this.origin = origin;
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -57,11 +57,11 @@ public final class ProjectorFinder {
 
     /** Looks for it unless it is known. It fails only for a projector that the profile names. */
     public Future<Void> look(Model model) {
-        if (found == null && given != null) {
+        if (found == null && origin.projector() instanceof Frame.FileEntry given) {
             return read(model, given).onSuccess(this::use).mapEmpty();
         }
         String named = profile.coordinator().mmproj();
-        if (found != null || ProjectorNames.NONE.equals(named)) {
+        if (found != null || origin.weights() != null || ProjectorNames.NONE.equals(named)) {
             return Future.succeededFuture();
         }
         return seeded().compose(files -> named == null ? choose(model, files) : take(model, files, named));
