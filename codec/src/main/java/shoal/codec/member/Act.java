@@ -39,9 +39,21 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
      */
     public record Remove(
             long serial,
+            NodeId machine,
             boolean staysMember,
             Set<Hash256> seen,
             @Nullable Signed roster) implements Change {}
+
+    /** What an appointment gives, and the owner has without one. */
+    record Office(long serial, NodeId machine) {
+        static Office of(Member member) {
+            return new Office(member.serial(), member.id());
+        }
+
+        boolean isEndedBy(Remove removal) {
+            return serial == removal.serial && (!removal.staysMember || machine.equals(removal.machine));
+        }
+    }
 
     /** @param json as in {@link Charter#settings} */
     public record Configure(String key, String json) implements Change {}
@@ -56,8 +68,12 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
             case Admit(Member member) -> member.write(out.putVarint(0));
             case Appoint(long serial, NodeId machine, long version) ->
                 out.putVarint(1).putLong(serial).putHash(machine.hash()).putVarint(version);
-            case Remove(long serial, boolean stays, Set<Hash256> seen, Signed roster) -> {
-                out.putVarint(2).putLong(serial).putVarint(stays ? 1 : 0).putVarint(seen.size());
+            case Remove(long serial, NodeId machine, boolean stays, Set<Hash256> seen, Signed roster) -> {
+                out.putVarint(2)
+                        .putLong(serial)
+                        .putHash(machine.hash())
+                        .putVarint(stays ? 1 : 0)
+                        .putVarint(seen.size());
                 seen.stream().sorted(Comparator.comparing(Hash256::toHex)).forEach(out::putHash);
                 out.putSizedBytes(roster == null ? new byte[0] : Frame.copy(roster.toBytes()));
             }
@@ -98,6 +114,7 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
             case 2 ->
                 new Remove(
                         in.readLong("serial"),
+                        new NodeId(in.readHash("machine")),
                         Fields.readFlag(in, "stays a member"),
                         Set.copyOf(Fields.readList(in, "acts", MAX_ACTS, () -> in.readHash("act"))),
                         Optional.of(in.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES))

@@ -1,8 +1,10 @@
 package shoal.codec.member;
 
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -21,16 +23,21 @@ import shoal.codec.wire.Right;
  * same result, in whatever order those came and whatever their clocks say. docs/use/ADMINISTRATORS.md has the rules.
  */
 public final class Administration {
+    private static final int MAX_BYTES = Frame.RosterNews.MAX_BYTES * 3 / 4;
+
+    /** The rest is for removals, and for what is done elsewhere meanwhile. */
+    private static final int OWN_PART = 4;
+
     private final NodeId founder;
     private final Signed signedRoster;
     private final Roster founders;
     private final Map<Hash256, Act> acts;
     private final Removals removals;
 
-    /** The appointment of each administrator by its serial, and zero for the owner. */
-    private final Map<Long, Hash256> offices = new HashMap<>();
+    /** The appointment for each office that has not ended, and zero for the owner. */
+    private final Map<Act.Office, Hash256> offices = new LinkedHashMap<>();
 
-    private final Set<Long> dismissed = new HashSet<>();
+    private final Set<Act.Office> ended = new HashSet<>();
     private final Roster roster;
 
     private Administration(NodeId founder, Signed signedRoster, Roster founders, Map<Hash256, Act> acts) {
@@ -53,9 +60,42 @@ public final class Administration {
 
     /** Takes up a roster that supersedes the own one, and all acts. @throws MalformedException as {@link #of} */
     public Administration merge(SwarmRecords other) {
-        boolean isNewer = other.differsInRoster(records())
-                && Roster.open(other.roster(), founder).supersedes(founders);
-        return (isNewer ? withRoster(other.roster()) : this).with(other.acts());
+        Roster told = other.differsInRoster(records()) ? Roster.open(other.roster(), founder) : founders;
+        // Else a removed owner could found a swarm anew, and pass it off as this one.
+        if (told.owner().serial() != swarm() && (hasActs() || !other.acts().isEmpty())) {
+            throw new MalformedException("the roster is of another swarm that the same machine has founded");
+        }
+        return (told.supersedes(founders) ? withRoster(other.roster()) : this).with(other.acts());
+    }
+
+    /**
+     * As {@link #merge}, for what one machine hears from another. A machine whose office is known to have ended cannot hand in acts of its
+     * own any more, so it takes back those that a machine which knows this has not got.
+     */
+    public Administration hear(SwarmRecords told, NodeId sender, NodeId self) {
+        boolean isOusted = !isAdministrator(sender)
+                && ended.stream().anyMatch(office -> office.machine().equals(sender));
+        var taken = new SwarmRecords(
+                told.roster(),
+                told.acts().stream()
+                        .filter(act -> !isOusted || !act.author().equals(sender))
+                        .toList());
+        Administration both = merge(taken);
+        Set<Hash256> theirs = told.acts().stream().map(Act::id).collect(Collectors.toSet());
+        List<Act> kept = both.records().acts().stream()
+                .filter(act -> !act.author().equals(self) || theirs.contains(act.id()) || !both.isCutOff(act, theirs))
+                .toList();
+        return kept.size() == both.acts.size() ? both : of(founder, new SwarmRecords(both.signedRoster, kept));
+    }
+
+    private boolean isCutOff(Act act, Set<Hash256> by) {
+        return by.stream()
+                .map(acts::get)
+                .anyMatch(removal -> removal != null
+                        && removals.counts(removal)
+                        && removal.change() instanceof Act.Remove change
+                        && removals.officeOfAuthor(act).isEndedBy(change)
+                        && !change.seen().contains(act.id()));
     }
 
     public Administration withRoster(Signed next) {
@@ -76,15 +116,17 @@ public final class Administration {
         if (all.size() == acts.size()) {
             return this;
         }
-        if (all.size() > Act.MAX_ACTS
-                || new SwarmRecords(signedRoster, List.copyOf(all.values()))
-                                .toBytes()
-                                .remaining()
-                        > Frame.RosterNews.MAX_BYTES * 3 / 4) {
+        requireRoom(all.values(), 1);
+        return new Administration(founder, signedRoster, founders, all);
+    }
+
+    /** @param part of the room that they may take */
+    private static void requireRoom(Collection<Act> all, int part) {
+        if (all.size() > Act.MAX_ACTS / part
+                || SwarmRecords.withoutRoster(List.copyOf(all)).toBytes().remaining() > MAX_BYTES / part) {
             throw new MalformedException(
                     "the swarm's administrators have made all the changes that it can hold. Begin anew: shoal up --successor");
         }
-        return new Administration(founder, signedRoster, founders, all);
     }
 
     private boolean isRooted(Act act, Map<Hash256, Act> known) {
@@ -99,7 +141,7 @@ public final class Administration {
                 && act.swarm() == swarm()
                 && switch (act.change()) {
                     case Act.Appoint office -> office.serial() != swarm() && office.rosterVersion() >= leastVersion;
-                    case Act.Remove(long serial, boolean stays, var _, Signed last)
+                    case Act.Remove(long serial, var _, boolean stays, var _, Signed last)
                     when serial == swarm() ->
                         !stays
                                 && last != null
@@ -119,7 +161,6 @@ public final class Administration {
         Roster last = null;
         for (Act act : counting) {
             if (act.change() instanceof Act.Remove removal) {
-                dismissed.add(removal.serial());
                 if (!removal.staysMember()) {
                     removed.add(removal.serial());
                 }
@@ -129,15 +170,22 @@ public final class Administration {
                 }
             }
         }
-        offices.put(swarm(), Hash256.ZERO);
+        offices.put(new Act.Office(swarm(), founder), Hash256.ZERO);
         for (Act act : counting) {
             if (act.change() instanceof Act.Appoint office) {
-                offices.putIfAbsent(office.serial(), act.id());
+                offices.putIfAbsent(new Act.Office(office.serial(), office.machine()), act.id());
             }
         }
-        offices.keySet().removeAll(dismissed);
+        offices.keySet().stream()
+                .filter(office -> counting.stream()
+                        .anyMatch(act -> act.change() instanceof Act.Remove removal && office.isEndedBy(removal)))
+                .forEach(ended::add);
+        offices.keySet().removeAll(ended);
         // A roster treats its first member as the owner, so a removed one keeps that place until the end, under no key.
         Roster now = last == null ? founders : last.withOwnerAt(new NodeId(Hash256.ZERO));
+        if (last != null && founders.charter().isPrivate()) {
+            now = now.with(now.charter().madePrivate()); // Its remover may not have heard that it is.
+        }
         for (Act act : counting) {
             now = switch (act.change()) {
                 case Act.Admit(Member member) -> admit(now, member, removed);
@@ -149,7 +197,7 @@ public final class Administration {
         Stream<Member> left = now.members().stream().filter(member -> !removed.contains(member.serial()));
         List<Member> members = (last == null
                         ? left
-                        : left.sorted(Comparator.comparing(member -> !offices.containsKey(member.serial()))))
+                        : left.sorted(Comparator.comparing(member -> !offices.containsKey(Act.Office.of(member)))))
                 .toList();
         return new Roster(
                 founders.version() + counting.size(),
@@ -174,7 +222,7 @@ public final class Administration {
         if (room.isFull()
                 || member.id().equals(room.owner().id())
                 || room.member(member.id())
-                        .filter(before -> offices.containsKey(before.serial()))
+                        .filter(before -> offices.containsKey(Act.Office.of(before)))
                         .isPresent()) {
             removed.add(member.serial()); // A membership that no roster lists could never be removed.
             return room;
@@ -224,13 +272,14 @@ public final class Administration {
     }
 
     public boolean hasOwner() {
-        return offices.containsKey(swarm());
+        return offices.containsKey(new Act.Office(swarm(), founder));
     }
 
     /** The owner is the first of them. */
     public List<Member> administrators() {
+        // The owner's machine of 0.2 is listed under another key than it signs with.
         return roster.members().stream()
-                .filter(member -> offices.containsKey(member.serial()))
+                .filter(member -> member.serial() == swarm() ? hasOwner() : offices.containsKey(Act.Office.of(member)))
                 .toList();
     }
 
@@ -240,7 +289,7 @@ public final class Administration {
 
     /** Whether an office of this membership has ended, which is for good. */
     public boolean wasDismissed(Member member) {
-        return dismissed.contains(member.serial());
+        return ended.contains(Act.Office.of(member));
     }
 
     /** Whether the key was ever admitted by an act, or stands in the founder's roster. */
@@ -289,17 +338,39 @@ public final class Administration {
 
     /** It leaves what the member is known to have done so far. */
     public Act.Remove removal(Member member, boolean staysMember) {
-        Set<Hash256> seen = acts.values().stream()
-                .filter(act -> removals.serialOfAuthor(act) == member.serial())
-                .map(Act::id)
-                .collect(Collectors.toSet());
-        return new Act.Remove(member.serial(), staysMember, seen, member.serial() == swarm() ? signedRoster : null);
+        return removal(Act.Office.of(member), staysMember);
     }
 
-    /** @throws IllegalStateException if that key is no administrator's */
+    private Act.Remove removal(Act.Office office, boolean staysMember) {
+        Set<Hash256> seen = acts.values().stream()
+                .filter(act -> removals.officeOfAuthor(act).serial() == office.serial())
+                .map(Act::id)
+                .collect(Collectors.toSet());
+        return new Act.Remove(
+                office.serial(), office.machine(), staysMember, seen, office.serial() == swarm() ? signedRoster : null);
+    }
+
+    /**
+     * A removal also ends the offices that belong to no member, since no person sees those.
+     *
+     * @throws IllegalStateException if that key is no administrator's
+     */
     public Administration act(Act.Change change, Signer key) {
+        Administration next = this;
+        if (change instanceof Act.Remove) {
+            for (Act.Office office : offices.keySet()) {
+                boolean isListed = roster.members().stream().map(Act.Office::of).anyMatch(office::equals);
+                next = isListed ? next : next.sign(next.removal(office, true), key);
+            }
+        } else {
+            requireRoom(acts.values(), OWN_PART);
+        }
+        return next.sign(change, key);
+    }
+
+    private Administration sign(Act.Change change, Signer key) {
         Hash256 authority = roster.member(NodeId.ofPublicKey(key.publicKey()))
-                .map(member -> offices.get(member.serial()))
+                .map(member -> offices.get(Act.Office.of(member)))
                 .orElseThrow(() -> new IllegalStateException("this machine is no administrator"));
         // Only what it has to follow counts beyond their number, so that no act can claim the last step for all.
         long step = 1

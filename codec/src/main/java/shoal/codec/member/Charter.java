@@ -92,6 +92,10 @@ public record Charter(
         return new Charter(name, cluster, isPrivate, others, relays, models, modelBytes, presets, settings);
     }
 
+    Charter madePrivate() {
+        return new Charter(name, cluster, true, addresses, relays, models, modelBytes, presets, settings);
+    }
+
     Charter withSetting(String key, String json) {
         var all = new HashMap<>(settings);
         all.put(key, json);

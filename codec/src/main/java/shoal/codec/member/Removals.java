@@ -29,7 +29,8 @@ final class Removals {
     Removals(long owner, Map<Hash256, Act> acts) {
         this.owner = owner;
         this.acts = acts;
-        Set<Long> authors = acts.values().stream().map(this::serialOfAuthor).collect(Collectors.toSet());
+        Set<Long> authors =
+                acts.values().stream().map(act -> officeOfAuthor(act).serial()).collect(Collectors.toSet());
         List<Act> open = acts.values().stream()
                 .filter(act -> act.change() instanceof Act.Remove removal && authors.contains(removal.serial()))
                 .toList();
@@ -48,10 +49,12 @@ final class Removals {
                         .noneMatch(removal -> voids(removal, act) && !(isRemoval && ring.contains(target(removal))));
     }
 
-    long serialOfAuthor(Act act) {
-        return acts.get(act.authority()) instanceof Act by && by.change() instanceof Act.Appoint office
-                ? office.serial()
-                : owner;
+    Act.Office officeOfAuthor(Act act) {
+        return new Act.Office(
+                acts.get(act.authority()) instanceof Act by && by.change() instanceof Act.Appoint office
+                        ? office.serial()
+                        : owner,
+                act.author());
     }
 
     private static long target(Act removal) {
@@ -59,10 +62,10 @@ final class Removals {
     }
 
     private boolean voids(Act removal, Act act) {
-        Set<Hash256> seen = ((Act.Remove) removal.change()).seen();
+        var change = (Act.Remove) removal.change();
         for (Act link = act; link != null; link = acts.get(link.authority())) {
-            if (serialOfAuthor(link) == target(removal)
-                    && !seen.contains(link.id())
+            if (officeOfAuthor(link).isEndedBy(change)
+                    && !change.seen().contains(link.id())
                     && !link.id().equals(removal.id())) {
                 return true;
             }

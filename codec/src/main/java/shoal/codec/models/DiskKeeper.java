@@ -148,7 +148,7 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
             case Input.Worked(Set<Chore> undone) -> worked(undone, nowNanos);
             case Input.Brought(ModelFiles files, boolean isWhole) -> {
                 bringing.remove(files);
-                if (isWhole) {
+                if (isWhole && held.contains(files)) { // One that was released has stopped early.
                     whole.add(files);
                     attempts = 0;
                 }

@@ -22,8 +22,7 @@ final class SliceSnapshots {
     }
 
     /** The same for a slice that runs ahead. Every guess that is on its way keeps its snapshot; null if there is no room for that. */
-    @Nullable
-    Slice forGuesses(Sequence sequence, Slice slice) {
+    @Nullable Slice forGuesses(Sequence sequence, Slice slice) {
         return listed(sequence, slice, slice.firstPosition() + 1 - sequence.size());
     }
 

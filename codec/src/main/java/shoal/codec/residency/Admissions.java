@@ -42,8 +42,7 @@ final class Admissions {
         final ResidencyInput.Acquire wish;
         final long sinceNanos;
 
-        @Nullable
-        NodeId at;
+        @Nullable NodeId at;
 
         String told = "";
 

@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.sim.SeedSource;
@@ -188,6 +189,56 @@ class AdministrationTest {
         var twin = new Member(7, KEYS.get(BEN).id(), "twin", Right.FILES, false, false, List.of());
         assertEquals(
                 "m0 m1 m2", names(start.act(new Act.Admit(twin), KEYS.get(ANNA)).administrators()));
+    }
+
+    @Test
+    void aRemovedOwnerCannotFoundItsWayBackOrMakeASwarmPublic() {
+        Administration start = swarm(false);
+        Administration without = remove(start, ANNA, DESK);
+        Roster anew = Roster.found(
+                        start.roster().charter(),
+                        new Member(9, KEYS.get(DESK).id(), "m0", Right.COORDINATE, false, false, List.of()))
+                .merge(start.signedRoster());
+        assertThrows(
+                MalformedException.class, () -> without.merge(new SwarmRecords(anew.sign(KEYS.get(DESK)), List.of())));
+        Administration hidden = start.withRoster(start.signedRoster()
+                .with(start.roster().charter().madePrivate())
+                .sign(KEYS.get(DESK)));
+        assertEquals(
+                List.of(),
+                meet(without, hidden).roster().members().stream()
+                        .filter(each -> each.right() == Right.COORDINATE)
+                        .toList());
+    }
+
+    @Test
+    void aDismissedAdministratorCannotHandInItsActsAndTakesThemBack() {
+        Administration start = swarm(false);
+        Administration desks = start.act(start.removal(member(BEN), true), KEYS.get(DESK));
+        Administration bens = remove(start, BEN, DESK);
+        assertSame(
+                desks,
+                desks.hear(bens.records(), KEYS.get(BEN).id(), KEYS.get(DESK).id()));
+        assertEquals(
+                desks.roster(),
+                bens.hear(desks.records(), KEYS.get(DESK).id(), KEYS.get(BEN).id())
+                        .roster());
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {7, 100 + ANNA, 100 + CAT})
+    void anOfficeThatNoMemberHasEndsWithTheNextRemoval(long serial) {
+        Administration start = swarm(false);
+        Administration hidden = start.act(
+                new Act.Appoint(
+                        serial, KEYS.get(THIEF).id(), start.signedRoster().version()),
+                KEYS.get(BEN));
+        assertEquals("m0 m1 m2", names(hidden.administrators()));
+        Act late = Act.sign(
+                100, hidden.records().acts().getLast().id(), 20, new Act.Admit(member(THIEF)), KEYS.get(THIEF));
+        Administration after = remove(hidden, ANNA, BEN).merge(SwarmRecords.withoutRoster(List.of(late)));
+        assertEquals("m0 m1 m3", names(after.roster().members()));
+        assertEquals("m0 m1", names(after.administrators()));
     }
 
     /** Machines act on what they know, each by a clock that is days off, and meet in pairs only now and then. */

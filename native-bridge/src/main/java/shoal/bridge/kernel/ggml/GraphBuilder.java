@@ -24,8 +24,7 @@ final class GraphBuilder {
     final List<Tensor> onHost = new ArrayList<>();
 
     /** How many later tokens each token sees, or null if none does. */
-    @Nullable
-    HostRows ahead;
+    @Nullable HostRows ahead;
 
     /** Where the operation that is being lowered has its constants. The scheduler runs it there. */
     StageWeights weights;

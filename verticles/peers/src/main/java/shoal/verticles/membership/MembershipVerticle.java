@@ -236,7 +236,7 @@ public final class MembershipVerticle extends VerticleBase {
         return peer.ask(StreamKind.MEMBERS, own, ASK_TIMEOUT)
                 .compose(answer -> vertx.<Void>executeBlocking(
                         () -> {
-                            book.consider((Frame.RosterNews) answer, peer.right());
+                            book.consider((Frame.RosterNews) answer, peer.id(), peer.right());
                             return null;
                         },
                         false))
@@ -266,7 +266,7 @@ public final class MembershipVerticle extends VerticleBase {
             }
             case Frame.RosterNews news
             when peer.right() != Right.GUEST -> {
-                book.consider(news, peer.right());
+                book.consider(news, peer.id(), peer.right());
                 return book.news();
             }
             case Frame.Redeem _ ->

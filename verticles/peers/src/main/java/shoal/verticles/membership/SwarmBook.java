@@ -319,13 +319,13 @@ public final class SwarmBook {
      * @param from the peer's right; only coordinators tell the time
      * @throws MalformedException if they are not of this swarm
      */
-    synchronized void consider(Frame.RosterNews news, Right from) throws IOException {
+    synchronized void consider(Frame.RosterNews news, NodeId sender, Right from) throws IOException {
         if (!isOwner() && from == Right.COORDINATE) {
             clock.follow(news.epochSeconds());
         }
         SwarmRecords told = SwarmRecords.parse(news.signed());
         Roster own = administration.signedRoster();
-        Administration next = administration.merge(told);
+        Administration next = administration.hear(told, sender, machine());
         if (isOwner()
                 && told.differsInRoster(administration.records())
                 && Roster.open(told.roster(), owner()) instanceof Roster other
@@ -349,9 +349,9 @@ public final class SwarmBook {
      */
     synchronized Optional<Frame.RosterNews> considerGuest(Frame.RosterNews news, NodeId guest) throws IOException {
         SwarmRecords told = SwarmRecords.parse(news.signed());
-        Administration both = administration.merge(told);
+        Administration both = administration.hear(told, guest, machine());
         if (both.hasActs() && both.roster().member(guest).isPresent()) {
-            consider(news, Right.GUEST);
+            consider(news, guest, Right.GUEST);
             return Optional.of(news());
         }
         return administration.hasActs() && both.hasKnown(guest)

@@ -73,8 +73,7 @@ public interface PeerConnection {
     }
 
     /** The host at which the peer's own machine answers; null where a relay or a known router stands between. */
-    @Nullable
-    String machineHost();
+    @Nullable String machineHost();
 
     /** {@link Traffic#NONE} for a connection that can only ever be direct. */
     Traffic traffic();

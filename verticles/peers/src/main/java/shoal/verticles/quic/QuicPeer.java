@@ -168,8 +168,7 @@ final class QuicPeer implements PeerConnection {
     }
 
     /** Null for plain QUIC. */
-    @Nullable
-    Link link() {
+    @Nullable Link link() {
         return link;
     }
 

@@ -246,9 +246,9 @@ final class MembershipTest {
     void aWrongClockFollowsTheOwners() throws IOException {
         SwarmBook attic = admit("attic", Right.ASK);
         var news = new Frame.RosterNews(owner.book.news().signed(), 86_400);
-        attic.consider(news, Right.COMPUTE);
+        attic.consider(news, owner.book.machine(), Right.COMPUTE);
         assertNotEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
-        attic.consider(news, Right.COORDINATE);
+        attic.consider(news, owner.book.machine(), Right.COORDINATE);
         assertEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
     }
 

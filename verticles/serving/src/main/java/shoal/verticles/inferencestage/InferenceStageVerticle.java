@@ -98,8 +98,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             KvBackupSender copies,
             StageOutputs ways,
             @Nullable ExpertReports experts) {
-        @Nullable
-        FrameStream next() {
+        @Nullable FrameStream next() {
             return ways.next();
         }
 
@@ -687,8 +686,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Runs on the computing thread, and returns a frame to send or null. */
     private interface Task {
-        @Nullable
-        Frame run(Member member);
+        @Nullable Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {

@@ -206,8 +206,7 @@ final class KvBackupStore implements AutoCloseable {
      * The first positions of a session, in memory of the stage's, which is the caller's; they leave the shelf. Null if so many are not
      * here.
      */
-    @Nullable
-    SequenceMemory take(long pipeline, Stage stage, Predicate<NodeId> senders, long session, int positions) {
+    @Nullable SequenceMemory take(long pipeline, Stage stage, Predicate<NodeId> senders, long session, int positions) {
         Key key = copies.sequencedKeySet().reversed().stream()
                 .filter(each -> each.session() == session && each.isOf(pipeline, stage, senders))
                 .findFirst()

@@ -20,6 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.ModelName;
 import shoal.codec.models.DiskKeeper;
 import shoal.codec.models.DiskKeeper.Chore;
 import shoal.codec.models.DiskKeeper.Effect;
@@ -199,6 +200,14 @@ final class DiskChores {
                     disk.restore(projector.piecesRoot(), ProjectorNames.forModel(file));
                 }
             }
+            case Chore.FreeSources _
+            when !pulls.runningNames().isEmpty() -> {
+                return false;
+            }
+            case Chore.Free(DiskKeeper.Claim claim)
+            when isWantedAgain(claim) -> {
+                return false;
+            }
             case Chore.FreeSources(Hash256 root) -> disk.freeSources(root);
             case Chore.Note(Hash256 root, String name) -> disk.claim(root, name);
             case Chore.Bring(ModelFiles files, boolean isKept) -> {
@@ -227,6 +236,16 @@ final class DiskChores {
             }
         }
         return true;
+    }
+
+    /** The turn's earlier chores may have hashed for minutes, and a pull may have begun or ended since its look. */
+    private boolean isWantedAgain(DiskKeeper.Claim claim) {
+        Set<String> pulling = pulls.runningNames();
+        return pulling.contains(ModelName.plain(claim.name()))
+                || !claim.paths().isEmpty() && !pulling.isEmpty()
+                || DiskKeeper.newest(host.list().listed()).values().stream()
+                        .flatMap(files -> files.all().stream())
+                        .anyMatch(file -> file.piecesRoot().equals(claim.root()));
     }
 
     private void tellWebSeeds() {

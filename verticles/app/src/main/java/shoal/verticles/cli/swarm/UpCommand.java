@@ -114,6 +114,17 @@ public final class UpCommand implements Callable<Integer> {
             MachineStore member = Optional.ofNullable(machineOptions.membership())
                     .orElseThrow(() -> new ProfileException(
                             "this machine is no member of a swarm that it could succeed. Leave --successor out."));
+            if (!names.isEmpty() || chatTemplate != null || Boolean.FALSE.equals(isPrivate)) {
+                throw new ProfileException(
+                        "a successor takes its models and its privacy from the old swarm. Found it first, and change them afterwards.");
+            }
+            // Nothing that can be refused is left for after the old membership has ended.
+            MachineSettings tried = machineOptions.preview();
+            tried.checkKeys();
+            tried.check();
+            tried.requireFits(member.book().roster().charter().isPrivate(), "Leave --public out.");
+            namedRelays(tried);
+            remembered();
             new Successor(member).found();
             machineOptions.useStore(member.path());
         }
@@ -131,8 +142,7 @@ public final class UpCommand implements Callable<Integer> {
             MachineOptions.enter(
                     chosen.store(), SwarmBook.machineKey(chosen.store()).nodeId(), true);
         }
-        @Nullable
-        Charter earlier = before.map(
+        @Nullable Charter earlier = before.map(
                         book -> book.administration().signedRoster().charter())
                 .orElse(null);
         boolean staysPrivate = isPrivate(earlier);
