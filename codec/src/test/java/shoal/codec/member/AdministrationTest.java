@@ -221,7 +221,7 @@ class AdministrationTest {
                 desks.hear(bens.records(), KEYS.get(BEN).id(), KEYS.get(DESK).id()));
         assertEquals(
                 desks.roster(),
-                bens.hear(desks.records(), KEYS.get(DESK).id(), KEYS.get(BEN).id())
+                bens.hear(desks.records(), KEYS.get(CAT).id(), KEYS.get(BEN).id())
                         .roster());
     }
 

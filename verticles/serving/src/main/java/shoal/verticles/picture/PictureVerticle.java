@@ -7,7 +7,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.function.Function;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import shoal.codec.base.NodeId;
 import shoal.codec.residency.Report;
@@ -124,13 +124,7 @@ public final class PictureVerticle extends VerticleBase {
 
     private void carryOut(ResidencyEffect effect) {
         switch (effect) {
-            case ResidencyEffect.Exchange(NodeId with, Report report) ->
-                call(
-                        with,
-                        peer -> peer.has(Feature.RESIDENCY)
-                                ? peer.ask(StreamKind.MEMBERS, report.toFrame(), ASK_TIMEOUT)
-                                        .map(reply -> heard(peer, reply))
-                                : ping(peer));
+            case ResidencyEffect.Exchange(NodeId with, Report report) -> call(with, peer -> exchange(peer, report));
             case ResidencyEffect.Probe(NodeId machine) -> call(machine, this::ping);
             case ResidencyEffect.Confirmed() -> looks.removeFirst().complete();
             case ResidencyEffect.Start _,
@@ -144,12 +138,22 @@ public final class PictureVerticle extends VerticleBase {
     }
 
     /** A machine that is connected and refuses may still be starting, so it gets the whole time for its reply. */
-    private void call(NodeId machine, Function<PeerConnection, Future<?>> question) {
-        peers.connect(machine).onSuccess(question::apply).onFailure(_ -> feed(new ResidencyInput.Unreachable(machine)));
+    private void call(NodeId machine, Consumer<PeerConnection> question) {
+        peers.connect(machine)
+                .onSuccess(question::accept)
+                .onFailure(_ -> feed(new ResidencyInput.Unreachable(machine)));
     }
 
-    private Future<?> ping(PeerConnection peer) {
-        return peer.ask(StreamKind.DHT, new Frame.Ping(), ASK_TIMEOUT)
+    private void exchange(PeerConnection peer, Report own) {
+        if (peer.has(Feature.RESIDENCY)) {
+            peer.ask(StreamKind.MEMBERS, own.toFrame(), ASK_TIMEOUT).map(reply -> heard(peer, reply));
+        } else {
+            ping(peer);
+        }
+    }
+
+    private void ping(PeerConnection peer) {
+        peer.ask(StreamKind.DHT, new Frame.Ping(), ASK_TIMEOUT)
                 .onSuccess(_ -> feed(new ResidencyInput.Answered(peer.id())));
     }
 }
