@@ -71,6 +71,14 @@ final class Holdings {
         return ready.values().stream().allMatch(List::isEmpty);
     }
 
+    List<Holding> of(NodeId node) {
+        return ready.keySet().stream()
+                .sorted()
+                .map(layers -> new Holding(node, layers))
+                .filter(this::holds)
+                .toList();
+    }
+
     boolean holds(Holding holding) {
         return ready.getOrDefault(holding.layers(), List.of()).contains(holding.node());
     }

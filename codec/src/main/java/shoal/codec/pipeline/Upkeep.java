@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntSupplier;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -305,7 +306,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             }
             case UpkeepInput.Described(Member node) -> {
                 if (roster.has(node.id())) {
-                    roster.put(node);
+                    described(node);
                 }
             }
             case UpkeepInput.Silent(NodeId node) -> roster.remove(node);
@@ -398,6 +399,23 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             place(job, before.cut(), before.nodes(), interruptedContext);
         }
         tend();
+    }
+
+    /** A rival that had not stepped down yet may have unloaded a spare. One description can be older than a load, so it takes two. */
+    private void described(Member node) {
+        List<Holding> before = roster.holdings(node.id());
+        roster.put(node);
+        if (job == null && serving != null) {
+            List<Holding> gone = holdings().of(node.id()).stream()
+                    .filter(holding ->
+                            !before.contains(holding) && !node.loaded().contains(holding.layers()))
+                    .filter(Predicate.not(holdingsOf(serving.cut(), serving.nodes())::contains))
+                    .toList();
+            if (!gone.isEmpty()) {
+                gone.forEach(holdings()::remove);
+                tend();
+            }
+        }
     }
 
     /** Whether a replacement is still being loaded for a route that could go on with what its nodes have on their disks. */

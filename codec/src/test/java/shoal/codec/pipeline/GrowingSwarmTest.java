@@ -185,4 +185,15 @@ final class GrowingSwarmTest {
         world.run(1);
         assertEquals(List.of(second.id), nodes(world));
     }
+
+    @Test
+    void aSpareThatAnotherCoordinatorHasUnloadedIsLoadedAgain() {
+        UpkeepWorld world = alone(2 * MODEL, Privacy.NONE);
+        Node spare = world.join(2 * MODEL);
+        world.run(15);
+        assertTrue(spare.has(0) && !nodes(world).contains(spare.id));
+        spare.loaded.clear();
+        world.run(30);
+        assertTrue(spare.has(0));
+    }
 }
