@@ -173,6 +173,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     /** Whether the stages are to be set up anew once no answer runs, and so offer the room that they have now. */
     private boolean rejoinDue;
 
+    /** Whether the stages of the route in use made their offers beside layers that were dropped only afterwards. */
+    private boolean offeredBesideOldLayers;
+
+    private UpkeepInput.@Nullable Offered offered;
     private int interruptedContext;
     private int needed;
     private int failures;
@@ -338,6 +342,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             }
             case UpkeepInput.NotLoaded refusal -> transferred(refusal.ticket(), refusal);
             case UpkeepInput.Passed(Epoch epoch) -> passed(epoch);
+            case UpkeepInput.Offered offer -> {
+                offered = offer;
+                tend();
+            }
             case UpkeepInput.NotPassed(Epoch epoch, String why) -> notPassed(epoch, why);
             case UpkeepInput.Tick() -> tick();
         }
@@ -631,7 +639,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                 untidy = false;
                 unloadUnwanted();
             }
-            if (rejoinDue && answers.getAsInt() == 0 && roster.leaving().isEmpty()) {
+            if (canOfferMore(serving)) {
+                offeredBesideOldLayers = false;
+                move(serving.cut(), serving.nodes(), "the old layers have made room for a longer context");
+            } else if (rejoinDue && answers.getAsInt() == 0 && roster.leaving().isEmpty()) {
                 rejoinDue = false;
                 move(serving.cut(), serving.nodes(), "other models leave them another share of the memory");
             } else if (improvementDue && improving == null && roster.leaving().isEmpty()) {
@@ -641,6 +652,16 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                 effects.add(new UpkeepEffect.Improve(improvingTicket, serving, sequences()));
             }
         }
+    }
+
+    /** This cannot wait for a pause in the answers: requests that fitted before the move are refused until then. */
+    private boolean canOfferMore(Way way) {
+        return offeredBesideOldLayers
+                && offered != null
+                && offered.epoch().equals(way.epoch())
+                && offered.context() < plannedContext()
+                && roster.leaving().isEmpty()
+                && way.nodes().stream().noneMatch(this::isUnloading);
     }
 
     /** Releases the draining nodes on which nothing depends any more. */
@@ -1212,6 +1233,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         effects.add(new UpkeepEffect.Watch(Set.copyOf(way.nodes())));
         int beforeSpares = effects.size();
         unloadUnwanted();
+        offeredBesideOldLayers = way.nodes().stream().anyMatch(this::isUnloading);
         Standing now = holdings().standing();
         makeSpares();
         effects.add(beforeSpares, new UpkeepEffect.Use(way, holdings().planned()));

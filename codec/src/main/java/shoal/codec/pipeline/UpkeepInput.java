@@ -85,6 +85,9 @@ public sealed interface UpkeepInput {
     /** The canary token has passed every stage. */
     record Passed(Epoch epoch) implements UpkeepInput {}
 
+    /** The stages of this route hold sequences of so many positions. */
+    record Offered(Epoch epoch, int context) implements UpkeepInput {}
+
     record NotPassed(Epoch epoch, String why) implements UpkeepInput {}
 
     /** An answer is too long for the route that serves, and waits for a placement with more room. */

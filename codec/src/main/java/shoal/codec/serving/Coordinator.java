@@ -254,6 +254,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 }
                 if (engine != null && addressed.engine() == engine.number()) {
                     tellEngine(addressed);
+                    // A stage that has a newer coordinator ends the engine.
+                    if (engine != null && addressed instanceof EngineInput.Joined joined) {
+                        placement.feed(new UpkeepInput.Offered(joined.epoch(), engine.contextLength()));
+                    }
                 } else if (trial != null && addressed.engine() == trial.number()) {
                     trial.feed(addressed);
                 }

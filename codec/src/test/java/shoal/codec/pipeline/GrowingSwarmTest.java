@@ -6,11 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.UpkeepWorld.Node;
@@ -75,6 +78,37 @@ final class GrowingSwarmTest {
         assertTrue(third.has(0), "answers wait for a download");
         world.run(10);
         assertEquals(wider, nodes(world));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1024, 512})
+    void aContextThatOldLayersHaveShortenedComesBackWhileAnswersRun(int setting) {
+        var world = new UpkeepWorld(
+                1,
+                LAYERS,
+                false,
+                new Upkeep.Settings(2, false, null),
+                Privacy.NONE,
+                layers -> CutCosts.even(layers, 1, 1024));
+        Node first = world.join(100_000);
+        Node second = world.join(100_000);
+        var offers = new ArrayList<Integer>();
+        world.offer = () -> {
+            offers.add(first.loaded.size() > 1 ? 256 : setting);
+            return offers.getLast();
+        };
+        List<NodeId> both = List.of(first.id, second.id);
+        var cuts = new ArrayDeque<>(List.of(List.of(new LayerRange(0, 5), new LayerRange(6, 11))));
+        world.dictated = ticket -> cuts.isEmpty()
+                ? new UpkeepInput.NotPlanned(ticket, "nothing is better", false)
+                : new UpkeepInput.Planned(ticket, cuts.remove(), both, 0, 1024);
+        world.run(5);
+        world.answers(1);
+        cuts.add(List.of(new LayerRange(0, 7), new LayerRange(8, 11)));
+        world.run(120);
+        assertTrue(offers.contains(256), offers::toString);
+        assertEquals(setting, offers.getLast());
+        assertEquals(3, world.used.size(), "the stages are asked once more, and no more often");
     }
 
     /** The newcomer is as fast, slower, or faster but far away. */

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
@@ -73,6 +74,9 @@ final class UpkeepWorld extends PlainSurroundings {
 
     /** Answers in the planner's place, by the ticket. */
     @Nullable LongFunction<UpkeepInput> dictated;
+
+    /** The context that the stages offer when an engine joins them. */
+    IntSupplier offer = () -> 0;
 
     private final ModelParts parts;
     private final boolean split;
@@ -287,7 +291,7 @@ final class UpkeepWorld extends PlainSurroundings {
                 used.add(way);
                 answers(demand);
             }
-            case EngineEffect.Join wish -> driver.feed(joined(wish.engine(), wish.pipeline()));
+            case EngineEffect.Join wish -> driver.feed(joined(wish.engine(), wish.pipeline(), offer.getAsInt()));
             case EngineEffect.Send(long _, Epoch _, NodeId _, Frame.TokenBatch batch) -> fly(batch.head());
             case EngineEffect.Tell(long request, RequestEvent.End _) -> answers.remove(request);
             default -> {}

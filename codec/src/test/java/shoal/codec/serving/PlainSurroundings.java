@@ -54,6 +54,11 @@ public class PlainSurroundings extends SimSurroundings {
 
     /** All stages have taken their tasks, and hold nothing yet. */
     public static EngineInput joined(long engine, Pipeline pipeline) {
+        return joined(engine, pipeline, 0);
+    }
+
+    /** @param context the longest sequence that the stages hold; 0 for any */
+    public static EngineInput joined(long engine, Pipeline pipeline, int context) {
         return new EngineInput.Joined(
                 engine,
                 pipeline.epoch(),
@@ -67,7 +72,7 @@ public class PlainSurroundings extends SimSurroundings {
                                 "cpu",
                                 0,
                                 Result.HeldCopies.NONE,
-                                0,
+                                context,
                                 0,
                                 false,
                                 true))
