@@ -499,7 +499,7 @@ class ShardStoreTest {
         assertTrue(ends.getMessage().contains("ends at byte 1,000"), ends.getMessage());
         FileLayout huge = new FileLayout(new byte[10], List.of(), 1L << 43);
         IOException full = assertThrows(IOException.class, () -> writer.write(place, huge, List.of()));
-        assertTrue(full.getMessage().contains("needs 8,796,093,022,208 bytes"), full.getMessage());
+        assertTrue(full.getMessage().contains("needs 8796 GB"), full.getMessage());
         try (Stream<Path> left = Files.list(directory.resolve("new"))) {
             assertEquals(List.of(), left.toList());
         }

@@ -282,7 +282,7 @@ class LayersLoadTest {
                     CompletionException.class, () -> load(node, 3, new LayerRange(0, 7), file.piecesRoot()));
             assertEquals(ErrorCode.MEMORY, CommandException.codeOf(refused.getCause()));
             assertTrue(
-                    String.valueOf(refused.getCause().getMessage()).contains("compute.memoryBytes"),
+                    String.valueOf(refused.getCause().getMessage()).contains("shoal config set memory"),
                     refused.getCause()::getMessage);
             assertFalse(node.store.find(file.piecesRoot()).orElseThrow().isWhole());
         }
