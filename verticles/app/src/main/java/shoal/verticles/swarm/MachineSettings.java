@@ -38,6 +38,10 @@ public record MachineSettings(
         this(store, software, machineName, keys, reader(keys).read());
     }
 
+    public MachineSettings named(String name) {
+        return new MachineSettings(store, software, name, keys, profile);
+    }
+
     /** Those of the user's keys that the owner signs for the whole swarm. */
     public Map<String, String> ofSwarm() {
         return SettingScope.forCharter(reader(keys));

@@ -24,9 +24,13 @@ final class LostOwnerIT {
     private Program program;
 
     private Program.Running start(String name, String... words) {
+        return startUnnamed(
+                name, Stream.concat(Stream.of(words), Stream.of("--name", name)).toArray(String[]::new));
+    }
+
+    private Program.Running startUnnamed(String name, String... words) {
         var all = new ArrayList<>(List.of(words));
-        all.addAll(List.of(
-                "--name", name, "--port", "0", "--listen-addr", "127.0.0.1", "--set", "coordinator.warmUpSeconds=0"));
+        all.addAll(List.of("--port", "0", "--listen-addr", "127.0.0.1", "--set", "coordinator.warmUpSeconds=0"));
         return program.start(name, all.toArray(String[]::new));
     }
 
@@ -83,10 +87,11 @@ final class LostOwnerIT {
             assertEquals(1, before.size(), before::toString);
             Program.await(() -> run("anna", "members").contains("offline"), anna::said);
             var successor = start("anna", "up", "--successor");
-            var follower = start("shelf", "join", JoinIT.code(successor.awaitLine("shoal join sh1-")));
+            var follower = startUnnamed("shelf", "join", JoinIT.code(successor.awaitLine("shoal join sh1-")));
             follower.awaitLine("goes on under anna");
             assertEquals(expected, answer(follower));
             assertEquals(before, files(follower));
+            assertTrue(run("anna", "members").contains("shelf"), "a follower keeps its name");
             assertEquals("300", run("anna", "config", "get", "context").strip());
         }
     }

@@ -174,7 +174,10 @@ public final class JoinCommand implements Callable<Integer> {
                             + "\", and the invitation is from another owner. Leave that swarm first (shoal leave), or pass --store DIR.");
         }
         try { // The code may be for another right, or for a machine that was removed while it was off.
-            SwarmBook book = Redemption.redeem(given, !noStandby, settings);
+            boolean keepsItsName = machineOptions.name() == null
+                    && before.roster().member(before.machine()).isPresent();
+            SwarmBook book =
+                    Redemption.redeem(given, !noStandby, keepsItsName ? settings.named(before.name()) : settings);
             if (!book.owner().equals(before.owner()) && given.isOf(book.owner())) {
                 new SwarmChange(settings.store()).carryOver(book.owner());
                 System.out.println(TerminalSize.now()
