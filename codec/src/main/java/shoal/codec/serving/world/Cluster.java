@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -16,11 +15,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Privacy;
 import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineInput;
@@ -84,7 +81,7 @@ public final class Cluster {
     final SimTransfers transfers = new SimTransfers(this);
     final SimFaults faults = new SimFaults(this);
     final List<SimHost> hosts = new ArrayList<>();
-    final ModelParts parts;
+    final SimModel model;
     final SimModels models;
     final boolean warmsUp;
 
@@ -122,16 +119,10 @@ public final class Cluster {
                 .filter(host -> !host.spec.stranger())
                 .map(host -> host.id)
                 .collect(Collectors.toSet());
-        List<LayerRange> layers = IntStream.range(0, sizes.layers())
-                .mapToObj(layer -> new LayerRange(layer, layer))
-                .toList();
-        parts = new ModelParts(
-                layers,
-                Collections.nCopies(sizes.layers(), sizes.layerBytes()),
-                sizes.costs(layers, 0),
-                scenario.has(Scenario.Trait.PRIVATE_LAYERS)
-                        ? new Privacy(trusted, Set.of(0, sizes.layers() - 1))
-                        : Privacy.NONE);
+        Privacy privacy = scenario.has(Scenario.Trait.PRIVATE_LAYERS)
+                ? new Privacy(trusted, Set.of(0, sizes.layers() - 1))
+                : Privacy.NONE;
+        model = new SimModel(this, SimModels.MAIN.file(), sizes, privacy, random, simulation.random("network", 0));
         models = new SimModels(this);
     }
 
@@ -163,7 +154,7 @@ public final class Cluster {
         tell("machines " + scenario.hosts() + ", features " + scenario.traits());
         if (sizes.isReal()) {
             tell("the model has " + sizes);
-            hosts.getFirst().stored.set(0, sizes.layers());
+            model.stored(hosts.getFirst()).set(0, sizes.layers());
             isPrepared = sizes.loadSeconds() > Duration.ofMinutes(30).toSeconds();
         }
         hosts.forEach(host -> host.start(host.number == 0));
@@ -307,14 +298,16 @@ public final class Cluster {
                                 && other.node().loaded.contains(layers)));
     }
 
-    void leads(SimHost host, int term) {
-        leaderships++;
-        host.tell("leads under term " + term);
+    void leads(SimCoordinator coordinator, int term) {
+        leaderships += coordinator.model.isMain() ? 1 : 0;
+        coordinator.tell("leads under term " + term);
     }
 
-    void steppedDown(SimHost host) {
-        host.tell("steps down");
-        Violation.unless(host != rightful, host + " is deposed, though only " + victim + " was away");
+    void steppedDown(SimCoordinator coordinator, SimHost host) {
+        coordinator.tell("steps down");
+        Violation.unless(
+                host != rightful || !coordinator.model.isMain(),
+                host + " is deposed, though only " + victim + " was away");
     }
 
     private void ask() {
@@ -378,6 +371,10 @@ public final class Cluster {
             }
         }
         return List.of();
+    }
+
+    Stream<SimModel> models() {
+        return Stream.concat(Stream.of(model), models.further.values().stream());
     }
 
     SimHost host(NodeId id) {

@@ -188,7 +188,7 @@ final class SimAnswer {
                 SimHost at = cluster.host(id);
                 door.tell("gives " + name + " to " + at + " after "
                         + progress.tokens().size() + " tokens");
-                attempt = cluster.streams
+                attempt = cluster.model
                         .open(door, at)
                         .onClose(() -> owner.accept(new Input.Broken<>(number, "the stream broke")));
                 attempt.send(far -> new Attempt(at, far, number, progress).begin());
@@ -196,7 +196,7 @@ final class SimAnswer {
             case Effect.Stop<RequestEvent> _ -> Objects.requireNonNull(attempt).close();
             case Effect.Ask<RequestEvent>(NodeId id) -> {
                 SimHost at = cluster.host(id);
-                cluster.streams.<Duty>ask(
+                cluster.model.<Duty>ask(
                         door,
                         at,
                         reply -> reply.accept(

@@ -3,6 +3,7 @@ package shoal.codec.serving.world;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -34,10 +35,13 @@ import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.serving.world.SimStreams.End;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
 /** Drives the real {@link Coordinator} on a simulated machine, as the coordinator's verticle does on a real one. */
 final class SimCoordinator extends SimSurroundings {
+    final SimModel model;
+    final boolean isReplica;
     final Coordinator state;
     final SimPlacement nodes;
     final SimJournals journals;
@@ -49,27 +53,35 @@ final class SimCoordinator extends SimSurroundings {
     private final Cluster cluster;
     private final SimStageCalls calls;
     private final Consumer<CoordinatorInput> driver;
-    private final Map<SimHost, End> stages = new HashMap<>();
+    private final Map<SimHost, End> stages = new LinkedHashMap<>();
     private final Map<Long, Consumer<RequestEvent>> listeners = new HashMap<>();
 
     /** The request that last came for each resumable answer. An earlier one has made way in the journal. */
     private final Map<String, Long> journalled = new HashMap<>();
 
-    SimCoordinator(SimHost host) {
+    private boolean hasEnded;
+
+    /** @param isReplica whether it serves from its own node alone, beside the model's leader */
+    SimCoordinator(SimHost host, SimModel model, boolean isReplica) {
+        this.model = model;
+        this.isReplica = isReplica;
         this.host = host;
         cluster = host.cluster;
-        mayBeHelped = cluster.mayBeHelped;
+        mayBeHelped = model.isMain() && cluster.mayBeHelped;
         Scenario scenario = cluster.scenario;
         var engine = new EngineSettings(
                 "hash",
                 Hash256.ZERO,
-                cluster.sizes.isReal() ? Sizes.MODEL_CONTEXT : 4096,
+                model.sizes.isReal() ? Sizes.MODEL_CONTEXT : 4096,
                 Set.of(HashModel.END),
                 new Scheduler.Settings(1, 4, 64, 4, Duration.ofSeconds(60)),
                 null,
                 true,
-                scenario.has(Scenario.Trait.PREFIXES) ? 0 : Integer.MAX_VALUE,
-                new EngineSettings.Auditing(scenario.audits(), 8, scenario.has(Scenario.Trait.HELD_AUDITS)));
+                model.isMain() && scenario.has(Scenario.Trait.PREFIXES) ? 0 : Integer.MAX_VALUE,
+                new EngineSettings.Auditing(
+                        model.isMain() && scenario.audits(),
+                        8,
+                        model.isMain() && scenario.has(Scenario.Trait.HELD_AUDITS)));
         var warmUp = cluster.warmsUp
                 ? new Coordinator.WarmUp(List.of(1, 2, 3), Long.MAX_VALUE, Duration.ofSeconds(4))
                 : null;
@@ -77,14 +89,36 @@ final class SimCoordinator extends SimSurroundings {
         nodes = new SimPlacement(host, this);
         journals = new SimJournals(host, this);
         calls = new SimStageCalls(host, this);
-        driver = host.process().drive(state, new EngineInput.Tick(), this::carryOut);
+        driver = host.process().drive(state, new EngineInput.Tick(), this::carryOut, this::hasEnded);
+    }
+
+    /** As the coordinator's verticle does, it waits half a second at most for the machines' nodes. */
+    void startOnceItKnows(List<NodeId> machines, boolean leads) {
+        nodes.expect(machines);
+        host.process().after(500, () -> start(leads));
     }
 
     void start(boolean leads) {
         feed(new CoordinatorInput.Placement(
-                new UpkeepInput.Found(cluster.parts, List.of(new LayerRange(0, cluster.sizes.layers() - 1)))));
+                new UpkeepInput.Found(model.parts, List.of(new LayerRange(0, model.sizes.layers() - 1)))));
         nodes.start();
         feed(new CoordinatorInput.Election(new Succession.Input.Begin(leads)));
+    }
+
+    void stop() {
+        feed(new EngineInput.Close(ErrorCode.NOT_READY, "this coordinator has ended"));
+        hasEnded = true;
+        nodes.stop();
+        journals.stop();
+        stages.values().forEach(End::close);
+    }
+
+    boolean hasEnded() {
+        return hasEnded;
+    }
+
+    void tell(String what) {
+        host.tell(model.isMain() ? what : what + " (" + model.file + ")");
     }
 
     void feed(CoordinatorInput input) {
@@ -124,8 +158,10 @@ final class SimCoordinator extends SimSurroundings {
                 cluster.reach(hasDraftModel() ? Scenario.Trait.DRAFT_MODEL : Scenario.Trait.DRAFTS);
             }
         }
-        if (!(effect instanceof EngineEffect) && cluster.models.machines.get(host) instanceof SimResidency machine) {
-            host.process().after(0, machine::tellOfCoordinator);
+        boolean changesItsReport =
+                !(effect instanceof EngineEffect) || effect instanceof EngineEffect.Tell(long _, RequestEvent.End _);
+        if (changesItsReport && cluster.models.machines.get(host) instanceof SimResidency machine) {
+            host.process().after(0, () -> machine.tellOf(this));
         }
         switch (effect) {
             case EngineEffect.Send wish -> send(wish);
@@ -139,7 +175,8 @@ final class SimCoordinator extends SimSurroundings {
             }
             case EngineEffect.Join wish -> join(wish);
             case EngineEffect.CloseStage(NodeId id, Command.ExecuteTask task) ->
-                stream(cluster.host(id)).send(far -> cluster.host(id).node().execute(task, far));
+                stream(cluster.host(id))
+                        .send(far -> model.node(cluster.host(id)).execute(task, far));
             case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish, int _, var _) -> {
                 List<Proposal> drafts = cluster.draft(wish.tokens(), wish.most()).stream()
                         .map(token -> new Proposal(token, Proposal.Source.MODEL))
@@ -156,18 +193,18 @@ final class SimCoordinator extends SimSurroundings {
             case EngineEffect.Replicate(NodeId follower, Frame frame) ->
                 journals.replicate(cluster.host(follower), frame);
             case EngineEffect.DropFollower(NodeId follower) -> journals.giveUpOn(cluster.host(follower));
-            case EngineEffect.Note(boolean _, String text) -> host.tell("notes: " + text);
+            case EngineEffect.Note(boolean _, String text) -> tell("notes: " + text);
             case EngineEffect other -> calls.carryOut(other);
             case CoordinatorEffect.Placement(UpkeepEffect wish) -> nodes.carryOut(wish);
             case CoordinatorEffect.Look() -> journals.look();
             case CoordinatorEffect.Follow(NodeId leader) -> journals.follow(cluster.host(leader));
             case CoordinatorEffect.Acknowledge(NodeId leader) -> journals.acknowledge(cluster.host(leader));
             case CoordinatorEffect.Unfollow(NodeId leader) -> journals.unfollow(cluster.host(leader));
-            case CoordinatorEffect.Leads leads -> cluster.leads(host, leads.term());
-            case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> host.tell("serves with " + use.way());
+            case CoordinatorEffect.Leads leads -> cluster.leads(this, leads.term());
+            case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> tell("serves with " + use.way());
             case CoordinatorEffect.SteppedDown() -> {
                 journals.steppedDown();
-                cluster.steppedDown(host);
+                cluster.steppedDown(this, host);
             }
         }
     }
@@ -175,7 +212,7 @@ final class SimCoordinator extends SimSurroundings {
     private End stream(SimHost node) {
         End known = stages.get(node);
         if (known == null || known.isClosed() || known.isReplaced()) {
-            known = cluster.streams.open(host, node).onClose(() -> disconnected(node));
+            known = model.open(host, node).onClose(() -> disconnected(node));
             stages.put(node, known);
         }
         return known;
@@ -190,7 +227,7 @@ final class SimCoordinator extends SimSurroundings {
     private void send(EngineEffect.Send wish) {
         SimHost node = cluster.host(wish.node());
         if (stages.get(node) instanceof End stream && !stream.isClosed()) {
-            stream.send(_ -> node.node().take(wish.frame()));
+            stream.send(_ -> model.node(node).take(wish.frame()));
         } else {
             feed(new EngineInput.Unreachable(wish.engine(), wish.epoch(), "the stream to " + node + " is closed"));
         }
@@ -202,7 +239,7 @@ final class SimCoordinator extends SimSurroundings {
         for (Command.ExecuteTask task : wish.tasks()) {
             SimHost node = cluster.host(wish.pipeline().node(task.stage()));
             stream(node).send(far -> {
-                Result.TaskAccepted result = node.node().execute(task, far);
+                Result.TaskAccepted result = model.node(node).execute(task, far);
                 far.send(_ -> {
                     if (result == null) {
                         feed(new EngineInput.Unreachable(wish.engine(), epoch, node + " has refused its task"));
@@ -222,12 +259,12 @@ final class SimCoordinator extends SimSurroundings {
 
     @Override
     public int rowWidth(int layer) {
-        return cluster.sizes.width();
+        return model.sizes.width();
     }
 
     @Override
     public long nextId() {
-        return cluster.random.nextLong() | 1;
+        return model.random.nextLong() | 1;
     }
 
     @Override

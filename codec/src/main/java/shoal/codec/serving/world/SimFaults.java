@@ -92,8 +92,10 @@ final class SimFaults {
                     && other.spec.coordinates()
                     && cluster.streams.reaches(host, other)
                     && cluster.streams.reaches(other, host)) {
-                SimCoordinator watcher = other.coordinator();
-                Stream.of(watcher.nodes.watched.get(host), watcher.journals.watched.get(host))
+                cluster.models()
+                        .flatMap(model -> Stream.ofNullable(model.coordinator(other)))
+                        .flatMap(watcher ->
+                                Stream.of(watcher.nodes.watched.get(host), watcher.journals.watched.get(host)))
                         .filter(Objects::nonNull)
                         .forEach(watch ->
                                 other.process().after(cluster.random.nextInt(1, 30), () -> watch.ended(process)));
@@ -113,11 +115,14 @@ final class SimFaults {
             host.isDown = false;
             host.process().resume();
             if (notices && host.spec.coordinates()) {
-                SimCoordinator woken = host.coordinator();
                 host.process()
                         .after(
                                 cluster.random.nextInt(1000),
-                                () -> woken.feed(new CoordinatorInput.Election(new Succession.Input.Woke())));
+                                () -> cluster.models()
+                                        .forEach(model -> model.at(
+                                                host,
+                                                woken -> woken.feed(
+                                                        new CoordinatorInput.Election(new Succession.Input.Woke())))));
             }
         };
     }

@@ -21,6 +21,7 @@ final class SimHeartbeat {
         void back(SimHost other);
     }
 
+    private final SimModel model;
     private final SimHost host;
     private final SimHost other;
     private final Listener listener;
@@ -31,12 +32,17 @@ final class SimHeartbeat {
     private boolean ending;
     private boolean stopped;
 
-    SimHeartbeat(SimHost host, SimHost other, Liveness.Bounds close, Listener listener) {
+    SimHeartbeat(SimModel model, SimHost host, SimHost other, Liveness.Bounds close, Listener listener) {
+        this.model = model;
         this.host = host;
         this.other = other;
         this.listener = listener;
         liveness = host.process()
-                .drive(new Liveness(close, Liveness.Bounds.LOOSE), new Liveness.Input.Tick(), this::carryOut);
+                .drive(
+                        new Liveness(close, Liveness.Bounds.LOOSE),
+                        new Liveness.Input.Tick(),
+                        this::carryOut,
+                        () -> stopped);
         host.process().after(0, () -> liveness.accept(new Liveness.Input.Reached()));
     }
 
@@ -50,6 +56,9 @@ final class SimHeartbeat {
 
     void stop() {
         stopped = true;
+        if (stream != null) {
+            stream.close();
+        }
     }
 
     /** The operating system has closed the sockets of this process. */
@@ -62,9 +71,6 @@ final class SimHeartbeat {
     }
 
     private void carryOut(Liveness.Effect effect) {
-        if (stopped) {
-            return;
-        }
         switch (effect) {
             case Liveness.Effect.Beat(int number) -> beat(number);
             case Liveness.Effect.Lost(String why) -> {
@@ -83,7 +89,7 @@ final class SimHeartbeat {
 
     private void beat(int number) {
         if (stream == null || stream.isClosed()) {
-            stream = host.cluster.streams.open(host, other);
+            stream = model.open(host, other);
         }
         Supplier<Runnable> question = listener.question(other, !lost);
         stream.send(far -> {

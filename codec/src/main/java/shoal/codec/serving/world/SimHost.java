@@ -1,28 +1,22 @@
 package shoal.codec.serving.world;
 
 import java.nio.charset.StandardCharsets;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.serving.world.SimStreams.End;
 
-/** A machine: what outlasts its process, and the node and the coordinator that the process runs. */
+/** A machine: what outlasts its process, and the main model's node and coordinator that the process runs. */
 final class SimHost {
     final Cluster cluster;
     final int number;
     final Scenario.Host spec;
     final NodeId id;
     final Contact contact;
-
-    /** The layers on its disk. */
-    final BitSet stored = new BitSet();
 
     /** Its files of prefixes, by the reduction order and the tokens. */
     final Map<Map.Entry<String, List<Integer>>, List<Long>> prefixes = new HashMap<>();
@@ -33,8 +27,6 @@ final class SimHost {
     boolean isDown;
 
     private SimProcess process;
-    private @Nullable SimNode node;
-    private @Nullable SimCoordinator coordinator;
 
     SimHost(Cluster cluster, int number, Scenario.Host spec) {
         this.cluster = cluster;
@@ -49,24 +41,18 @@ final class SimHost {
     /** @param leads whether it takes the lead without looking for others first, as a swarm's owner does at its first start */
     void start(boolean leads) {
         process = new SimProcess(cluster.simulation);
-        node = spec.layers() == 0 ? null : new SimNode(this);
-        coordinator = spec.coordinates() ? new SimCoordinator(this) : null;
+        cluster.models().forEach(model -> model.boot(this));
+        SimCoordinator coordinator = spec.coordinates() ? cluster.model.addCoordinator(this, false) : null;
         cluster.streams.review();
         if (coordinator != null) {
             coordinator.start(leads);
         }
         cluster.models.start(this);
-        for (SimHost other : cluster.hosts) {
-            if (node != null && other.coordinator != null) {
-                End news = cluster.streams.open(this, other);
-                news.send(_ -> other.coordinator().nodes.meet(this));
-                news.close();
-            }
-        }
+        cluster.models().forEach(model -> model.announce(this));
     }
 
     Sizes.Hardware hardware() {
-        return cluster.sizes.machines().get(number);
+        return cluster.model.hardware(this);
     }
 
     SimProcess process() {
@@ -74,15 +60,15 @@ final class SimHost {
     }
 
     SimNode node() {
-        return Objects.requireNonNull(node);
+        return cluster.model.node(this);
     }
 
     SimCoordinator coordinator() {
-        return Objects.requireNonNull(coordinator);
+        return Objects.requireNonNull(cluster.model.coordinator(this));
     }
 
     boolean leads() {
-        return coordinator != null
+        return cluster.model.coordinator(this) instanceof SimCoordinator coordinator
                 && !process.isDead()
                 && coordinator.state.succession().isWorking();
     }

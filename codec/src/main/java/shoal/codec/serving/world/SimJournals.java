@@ -17,6 +17,7 @@ final class SimJournals implements SimHeartbeat.Listener {
     final Map<SimHost, SimHeartbeat> watched = new LinkedHashMap<>();
 
     private final SimHost host;
+    private final SimModel model;
     private final SimCoordinator coordinator;
     private final Map<SimHost, End> asked = new HashMap<>();
     private final Map<SimHost, End> followers = new LinkedHashMap<>();
@@ -25,25 +26,32 @@ final class SimJournals implements SimHeartbeat.Listener {
     SimJournals(SimHost host, SimCoordinator coordinator) {
         this.host = host;
         this.coordinator = coordinator;
+        model = coordinator.model;
     }
 
     void look() {
         for (SimHost other : host.cluster.hosts) {
-            if (other != host && other.spec.coordinates() && !asked.containsKey(other)) {
-                End stream = host.cluster.streams.open(host, other).onClose(() -> {
+            if (!coordinator.isReplica && other != host && other.spec.coordinates() && !asked.containsKey(other)) {
+                End stream = model.open(host, other).onClose(() -> {
                     asked.remove(other);
                     if (other.id.equals(coordinator.state.succession().leader())) {
                         elect(new Succession.Input.Broken());
                     }
                 });
                 asked.put(other, stream);
-                stream.send(far -> other.coordinator().journals.admit(host, far));
+                stream.send(far -> {
+                    if (model.coordinator(other) instanceof SimCoordinator there && !there.isReplica) {
+                        there.journals.admit(host, far);
+                    } else {
+                        far.close();
+                    }
+                });
             }
         }
     }
 
     private void admit(SimHost follower, End stream) {
-        if (!host.leads()) {
+        if (!coordinator.state.succession().isWorking()) {
             refuse(follower, stream);
             return;
         }
@@ -57,17 +65,17 @@ final class SimJournals implements SimHeartbeat.Listener {
     }
 
     private void refuse(SimHost follower, End stream) {
-        stream.send(_ -> {
-            follower.coordinator().journals.unfollow(host);
-            follower.coordinator().journals.elect(new Succession.Input.StandsBy(host.id));
-        });
+        stream.send(_ -> model.at(follower, there -> {
+            there.journals.unfollow(host);
+            there.journals.elect(new Succession.Input.StandsBy(host.id));
+        }));
         stream.close();
     }
 
     void replicate(SimHost follower, Frame frame) {
         if (followers.get(follower) instanceof End stream) {
             copyOf(follower).sent(frame);
-            stream.send(_ -> follower.coordinator().journals.heard(host, frame));
+            stream.send(_ -> model.at(follower, there -> there.journals.heard(host, frame)));
         }
     }
 
@@ -99,22 +107,22 @@ final class SimJournals implements SimHeartbeat.Listener {
                 watch.stop();
                 watched.remove(leader);
             }
-            watched.computeIfAbsent(leader, _ -> new SimHeartbeat(host, leader, Liveness.Bounds.PATIENT, this));
+            watched.computeIfAbsent(leader, _ -> new SimHeartbeat(model, host, leader, Liveness.Bounds.PATIENT, this));
         }
         coordinator.feed(new CoordinatorInput.JournalFrame(leader.id, true, frame));
     }
 
     void follow(SimHost leader) {
-        host.tell("follows " + leader);
+        coordinator.tell("follows " + leader);
         List.copyOf(watched.entrySet()).forEach(each -> each.getValue().watchClosely(each.getKey() == leader));
     }
 
     void acknowledge(SimHost leader) {
         if (asked.get(leader) instanceof End stream) {
-            stream.send(_ -> {
-                leader.coordinator().journals.copyOf(host).acknowledged();
-                leader.coordinator().feed(new EngineInput.FollowerHeard(host.id, 1));
-            });
+            stream.send(_ -> model.at(leader, there -> {
+                there.journals.copyOf(host).acknowledged();
+                there.feed(new EngineInput.FollowerHeard(host.id, 1));
+            }));
         }
     }
 
@@ -133,6 +141,12 @@ final class SimJournals implements SimHeartbeat.Listener {
     void steppedDown() {
         followers.forEach(this::refuse);
         followers.clear();
+    }
+
+    void stop() {
+        watched.values().forEach(SimHeartbeat::stop);
+        asked.values().forEach(End::close);
+        followers.values().forEach(End::close);
     }
 
     private void elect(Succession.Input news) {

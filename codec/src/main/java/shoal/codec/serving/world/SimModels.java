@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import shoal.codec.pipeline.Privacy;
 import shoal.codec.residency.Demand;
 import shoal.codec.residency.Loadable;
 
@@ -16,10 +17,10 @@ import shoal.codec.residency.Loadable;
  * together, one of them has a copy, and a small one fits beside either. This must hold:
  *
  * <ul>
- *   <li>Every request whose machine lives is served, also while a client asks another large model without a pause.
+ *   <li>Away from faults, every request is answered by a real coordinator and its stages, also while a client asks another large model without a pause.
  *   <li>No coordinator is stopped while it has an answer. Away from faults, none is stopped while a request is on its way to it.
  *   <li>Away from faults, the small model is never evicted.
- *   <li>After their keep-alives, no model is left on any machine.
+ *   <li>After their keep-alives, no coordinator and no layer is left on any machine.
  *   <li>After the faults every machine's picture is true, and all have one list. No pull is left, and no file of a removed model.
  *   <li>Away from faults, a model that two members pull at once is fetched once.
  * </ul>
@@ -27,8 +28,10 @@ import shoal.codec.residency.Loadable;
 final class SimModels {
     static final String SMALL = "small";
 
-    /** The model of the real coordinators. */
-    static final Loadable REAL = new Loadable("real", "real", "", "real", 0, true, true);
+    static final Loadable MAIN = new Loadable("main", "main", "", "main", 0, true, true);
+
+    /** What each machine has for these models together. */
+    static final long MEMORY = 1200;
 
     private static final Duration PATIENCE = Duration.ofMinutes(2);
 
@@ -39,6 +42,8 @@ final class SimModels {
     final RandomGenerator random;
     final List<Loadable> all;
     final Map<SimHost, SimResidency> machines = new LinkedHashMap<>();
+
+    final Map<String, SimModel> further = new LinkedHashMap<>();
 
     int acquisitions;
 
@@ -51,18 +56,42 @@ final class SimModels {
         this.cluster = cluster;
         random = cluster.simulation.random("models", 0);
         isOn = random.nextInt(4) == 0 && !cluster.sizes.isReal();
+        List<Sizes.Hardware> memories = cluster.hosts.stream()
+                .map(host -> new Sizes.Hardware(host.spec.older() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
+                .toList();
+        int nodes =
+                (int) memories.stream().filter(each -> each.memoryBytes() > 0).count();
+        var large = new Sizes(2 * nodes + 1, MEMORY / 4, 0, 2, 0, 0, memories);
         // Half of the seeds have sizes that seem to fit, so that only the coordinators find the lack of room.
-        long large =
-                random.nextBoolean() ? SimResidency.MEMORY * takingPart().count() * 2 / 3 : SimResidency.MEMORY / 4;
+        long listed = random.nextBoolean() ? large.layers() * large.layerBytes() : MEMORY / 4;
         all = List.of(
-                model("first", "a", large),
-                model("copy", "a", large),
-                model("second", "b", large),
-                model(SMALL, "c", 0));
+                add("first", "a", large, listed),
+                add("copy", "a", large, listed),
+                add("second", "b", large, listed),
+                add(SMALL, "c", new Sizes(2, MEMORY / 80, 0, 2, 0, 0, memories), MEMORY / 40));
     }
 
-    private static Loadable model(String name, String weights, long bytes) {
-        return new Loadable(name, name, "", weights, bytes, false, false);
+    private Loadable add(String name, String weights, Sizes sizes, long listedBytes) {
+        if (isOn) {
+            further.put(name, new SimModel(cluster, name, sizes, Privacy.NONE, random, random));
+        }
+        return new Loadable(name, name, "", weights, listedBytes, false, false);
+    }
+
+    SimModel of(String file) {
+        return further.getOrDefault(file, cluster.model);
+    }
+
+    long takenBeside(SimModel model, SimHost host) {
+        return further.values().stream()
+                .filter(other -> other != model)
+                .mapToLong(other -> other.node(host).weightsBytes())
+                .sum();
+    }
+
+    /** Whether the machines that are not gone for good can hold it. */
+    boolean fits(String file) {
+        return of(file).sizes.fitOn(cluster.faults.remaining().map(of(file)::hardware), 0);
     }
 
     Stream<SimHost> takingPart() {
@@ -135,13 +164,19 @@ final class SimModels {
         Violation.unless(acquisitions == 1, "one model is fetched " + acquisitions + " times");
         any().ask(SMALL, Demand.FOREVER, () -> served++);
         await(() -> served == 1, "the small model is not served");
-        for (int client = 0; client < 3; client++) {
-            askUntil(any(), () -> served == 3);
+        if (random.nextInt(4) == 0) { // Such a rush gets the model a replica.
+            long rushNanos =
+                    cluster.simulation.nowNanos() + Duration.ofSeconds(6).toNanos();
+            keepBusy(SMALL, () -> cluster.simulation.nowNanos() > rushNanos);
         }
-        cluster.simulation.runFor(Duration.ofMillis(random.nextInt(9_000)));
-        any().ask("second", 1_000, () -> served++);
-        any().ask("copy", 1_000, () -> served++);
-        await(() -> served == 3, "a model starves beside a busy one");
+        if (fits("first")) {
+            keepBusy("first", () -> served == 3);
+            cluster.simulation.runFor(Duration.ofMillis(random.nextInt(9_000)));
+            any().ask("second", 1_000, () -> served++);
+            any().ask("copy", 1_000, () -> served++);
+            await(() -> served == 3, "a model starves beside a busy one");
+        }
+        await(() -> living().noneMatch(SimResidency::hasRequests), "the last requests do not end");
         Violation.unless(any().has(SMALL), "the small model was evicted");
         any().unload(SMALL);
         await(() -> living().allMatch(SimResidency::isEmpty), "models are left after their keep-alives");
@@ -152,9 +187,15 @@ final class SimModels {
                 && living().map(machine -> machine.disk.stored.list).distinct().count() == 1;
     }
 
-    private void askUntil(SimResidency machine, BooleanSupplier enough) {
+    private void keepBusy(String file, BooleanSupplier enough) {
+        for (int client = 0; client < 3; client++) {
+            askUntil(any(), file, enough);
+        }
+    }
+
+    private void askUntil(SimResidency machine, String file, BooleanSupplier enough) {
         if (!enough.getAsBoolean()) {
-            machine.ask("first", 1_000, () -> askUntil(machine, enough));
+            machine.ask(file, file.equals(SMALL) ? Demand.FOREVER : 1_000, () -> askUntil(machine, file, enough));
         }
     }
 

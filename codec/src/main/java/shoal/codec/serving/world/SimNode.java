@@ -13,6 +13,7 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
@@ -75,6 +76,7 @@ final class SimNode {
     Epoch epoch = new Epoch(0);
 
     final SimHost host;
+    private final SimModel model;
     private final Sizes sizes;
 
     /** The layers that their first step has to read from the disk. */
@@ -87,24 +89,33 @@ final class SimNode {
     private final ArrayDeque<Runnable> queued = new ArrayDeque<>();
     private long busyUntilNanos;
 
-    SimNode(SimHost host) {
+    SimNode(SimHost host, SimModel model) {
+        this.model = model;
         this.host = host;
         cluster = host.cluster;
-        sizes = cluster.sizes;
+        sizes = model.sizes;
+    }
+
+    long weightsBytes() {
+        return loaded.stream()
+                        .flatMapToInt(range -> IntStream.rangeClosed(range.first(), range.last()))
+                        .distinct()
+                        .count()
+                * sizes.layerBytes();
     }
 
     Member describe() {
-        Set<LayerRange> onDisk = host.stored.stream()
+        Set<LayerRange> onDisk = model.stored(host).stream()
                 .mapToObj(layer -> new LayerRange(layer, layer))
                 .collect(Collectors.toSet());
-        return new Member(host.id, host.hardware().memoryBytes(), null, loaded, onDisk, "");
+        return new Member(host.id, model.memoryBytes(host), null, loaded, onDisk, "");
     }
 
     void load(UpkeepEffect.Load wish, Consumer<Command.ShardProgress> progress, Consumer<UpkeepInput> reply) {
         LayerRange layers = wish.layers();
         long ticket = wish.ticket();
-        Violation.unless(cluster.parts.allows(host.id, layers), "a stranger is given private layers");
-        boolean isStored = host.stored.nextClearBit(layers.first()) > layers.last();
+        Violation.unless(model.parts.allows(host.id, layers), "a stranger is given private layers");
+        boolean isStored = model.stored(host).nextClearBit(layers.first()) > layers.last();
         Runnable open = () -> {
             if (!isStored && host.fullDisks > 0) {
                 reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s disk is full", ErrorCode.INTERNAL));
@@ -113,7 +124,7 @@ final class SimNode {
                 reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s memory is full", ErrorCode.MEMORY));
             } else {
                 loaded.add(layers);
-                host.stored.set(layers.first(), layers.last() + 1);
+                model.stored(host).set(layers.first(), layers.last() + 1);
                 reply.accept(new UpkeepInput.Loaded(ticket));
             }
         };
@@ -121,7 +132,7 @@ final class SimNode {
         if (loaded.contains(layers) || cluster.isPrepared) {
             host.process().after(0, open);
         } else if (!sizes.isReal()) {
-            host.process().after(cluster.random.nextInt(50, isStored ? 150 : 900), open);
+            host.process().after(model.random.nextInt(50, isStored ? 150 : 900), open);
         } else if (!isStored && host.fullDisks == 0) {
             cluster.transfers.fetch(
                     host,
@@ -146,7 +157,7 @@ final class SimNode {
     /** Another cut of the same layers takes no memory of its own. */
     private MemoryAccount account(LayerRange layers) {
         return new MemoryAccount(
-                host.hardware().memoryBytes(),
+                model.memoryBytes(host),
                 Stream.concat(
                                 Stream.of(layers),
                                 loaded.stream()
@@ -202,22 +213,20 @@ final class SimNode {
         coordinator.onClose(() -> drop(stage -> stage.coordinator == coordinator, null));
         drop(stage -> stage == before, null);
         boolean fresh = before == null || !before.task.layers().equals(task.layers());
-        StageModel model =
+        StageModel layers =
                 before == null || fresh ? new StageModel(task.layers(), task.next() == null, LOG_BYTES) : before.model;
-        var stage = new Running(model, task, coordinator);
+        var stage = new Running(layers, task, coordinator);
         stages.put(place, stage);
-        model.isRepeatable = cluster.scenario.isExact() && !cluster.hasLiar();
-        model.join(task.epoch());
+        layers.isRepeatable = cluster.scenario.isExact() && !cluster.hasLiar();
+        layers.join(task.epoch());
         if (task.next() instanceof Contact next) {
-            stage.next = cluster.streams
-                    .open(host, cluster.host(next.id()))
-                    .onClose(() -> lost(stage, "the next stage is gone"));
+            stage.next = model.open(host, cluster.host(next.id())).onClose(() -> lost(stage, "the next stage is gone"));
         }
         var held = new HashMap<Long, Integer>();
         if (fresh) {
             NodeId sender = Objects.requireNonNull(task.senders()).copied();
-            model.shelf = backups.getOrDefault(new Backup(task.pipeline(), task.layers(), sender), Map.of());
-            model.shelf.forEach((session, cache) -> held.put(session, cache.size()));
+            layers.shelf = backups.getOrDefault(new Backup(task.pipeline(), task.layers(), sender), Map.of());
+            layers.shelf.forEach((session, cache) -> held.put(session, cache.size()));
         }
         int positions = Math.max(
                 MemoryAccount.LEAST_CONTEXT,
@@ -256,7 +265,7 @@ final class SimNode {
 
     private void tell(Running stage, Frame frame) {
         SimHost to = cluster.host(stage.task.coordinator().id());
-        stage.coordinator.send(_ -> to.coordinator().feed(new EngineInput.Heard(host.id, (FromStage) frame)));
+        stage.coordinator.send(_ -> model.at(to, at -> at.feed(new EngineInput.Heard(host.id, (FromStage) frame))));
     }
 
     void take(Frame frame) {
@@ -350,7 +359,7 @@ final class SimNode {
         SimHost to = cluster.host(Objects.requireNonNull(stage.task.next()).id());
         End next = Objects.requireNonNull(stage.next);
         if (!sizes.isReal()) {
-            next.send(_ -> to.node().take(frame));
+            next.send(_ -> model.node(to).take(frame));
             return;
         }
         int tokens = frame instanceof Frame.Activation rows ? rows.head().tokenCount() : 0;
@@ -360,7 +369,7 @@ final class SimNode {
         host.process().at(stage.sendsUntilNanos, () -> {
             Frame first = stage.unsent.remove();
             cluster.worked();
-            next.send(_ -> to.node().take(first));
+            next.send(_ -> model.node(to).take(first));
         });
     }
 
@@ -370,7 +379,7 @@ final class SimNode {
         }
         SimHost to = spare == null ? host : cluster.host(spare.id());
         if (to != host && to.spec.order().equals(host.spec.order())) {
-            stage.spare = cluster.streams.open(host, to);
+            stage.spare = model.open(host, to);
             replicate(stage, to, stage.spare);
         }
     }
@@ -378,7 +387,7 @@ final class SimNode {
     private void replicate(Running stage, SimHost to, End stream) {
         var backup = new Backup(stage.task.pipeline(), stage.task.layers(), host.id);
         Map<Long, List<Long>> copy = stage.model.copy();
-        stream.send(_ -> to.node().backups.put(backup, copy));
+        stream.send(_ -> model.node(to).backups.put(backup, copy));
         host.process().after(Math.max(1500, sizes.answerMillis() / 4), () -> {
             if (!stream.isClosed()) {
                 replicate(stage, to, stream);

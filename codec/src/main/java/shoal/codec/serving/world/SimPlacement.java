@@ -23,9 +23,9 @@ import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.serving.CoordinatorInput;
 import shoal.codec.serving.EngineInput;
-import shoal.codec.serving.world.SimStreams.End;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
@@ -35,9 +35,11 @@ final class SimPlacement implements SimHeartbeat.Listener {
 
     private final SimHost host;
     private final Cluster cluster;
+    private final SimModel model;
     private final SimCoordinator coordinator;
     private final Map<SimHost, Member> known = new LinkedHashMap<>();
     private final Set<SimHost> asking = new HashSet<>();
+    private final Set<SimHost> expected = new HashSet<>();
     private final Set<SimHost> banned = new HashSet<>();
 
     /** The loads and questions that end when their node is lost. */
@@ -45,20 +47,76 @@ final class SimPlacement implements SimHeartbeat.Listener {
 
     private Set<NodeId> close = Set.of();
 
+    /** The nodes of replicas. */
+    private Set<NodeId> barred = Set.of();
+
     SimPlacement(SimHost host, SimCoordinator coordinator) {
         this.host = host;
         this.coordinator = coordinator;
         cluster = host.cluster;
+        model = coordinator.model;
     }
 
     void start() {
+        if (!coordinator.hasEnded()) {
+            discover();
+            host.process().after(10_000, this::start);
+        }
+    }
+
+    void expect(List<NodeId> machines) {
+        machines.stream().map(cluster::host).filter(model::hasNode).forEach(this::meet);
+        expected.addAll(asking);
+    }
+
+    /** Whether the machines that were on at its start have answered or failed to. */
+    boolean hasMet() {
+        return expected.isEmpty();
+    }
+
+    void stop() {
+        watched.values().forEach(SimHeartbeat::stop);
+    }
+
+    /** As the coordinator's verticle does, it lets go of replicas' nodes, and looks at what other models have left. */
+    void steer(ResidencyEffect.Steer order) {
+        barred = order.barred();
+        for (SimHost node : cluster.hosts) {
+            if (barred.contains(node.id) && watched.remove(node) instanceof SimHeartbeat watch) {
+                watch.stop();
+                lost(node, false, "it serves a replica");
+            }
+        }
         discover();
-        host.process().after(10_000, this::start);
+        refresh(() -> feed(new UpkeepInput.Room(order.lean(), false)));
+    }
+
+    /** Whether the nodes would hold the model if no other were loaded. */
+    boolean fitsAlone() {
+        return model.sizes.fitOn(known.keySet().stream().map(model::hardware), 0);
+    }
+
+    /** Those that could each hold the whole model. */
+    List<NodeId> roomy() {
+        return known.values().stream()
+                .filter(node -> node.memoryBytes() >= model.sizes.layers() * model.sizes.layerBytes())
+                .map(Member::id)
+                .toList();
+    }
+
+    boolean watches(SimHost node) {
+        return watched.containsKey(node) && !isLost(node);
+    }
+
+    private boolean leavesAlone(SimHost node) {
+        return coordinator.hasEnded()
+                || banned.contains(node)
+                || (coordinator.isReplica ? node != host : barred.contains(node.id));
     }
 
     private void discover() {
         cluster.hosts.stream()
-                .filter(node -> node.spec.layers() > 0 && !known.containsKey(node) && !isLost(node))
+                .filter(node -> model.hasNode(node) && !known.containsKey(node) && !isLost(node))
                 .forEach(this::meet);
     }
 
@@ -71,12 +129,13 @@ final class SimPlacement implements SimHeartbeat.Listener {
     }
 
     void meet(SimHost node) {
-        if (!banned.contains(node) && asking.add(node)) {
-            this.<Member>ask(node, reply -> reply.accept(node.node().describe()), member -> {
+        if (!leavesAlone(node) && asking.add(node)) {
+            this.<Member>ask(node, reply -> reply.accept(model.node(node).describe()), member -> {
                 asking.remove(node);
-                if (member != null && !banned.contains(node)) {
+                expected.remove(node);
+                if (member != null && !leavesAlone(node)) {
                     known.put(node, member);
-                    watched.computeIfAbsent(node, _ -> new SimHeartbeat(host, node, Liveness.Bounds.CLOSE, this))
+                    watched.computeIfAbsent(node, _ -> new SimHeartbeat(model, host, node, Liveness.Bounds.CLOSE, this))
                             .watchClosely(close.contains(node.id));
                     if (!isLost(node)) {
                         feed(new UpkeepInput.Came(member));
@@ -90,7 +149,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
     <T> void ask(SimHost node, Consumer<Consumer<T>> answer, Consumer<@Nullable T> reply) {
         Runnable giveUp = () -> reply.accept(null);
         pending.put(giveUp, node);
-        cluster.streams.ask(host, node, answer, result -> {
+        model.ask(host, node, answer, result -> {
             if (pending.remove(giveUp) != null) {
                 reply.accept(result);
             }
@@ -133,14 +192,14 @@ final class SimPlacement implements SimHeartbeat.Listener {
         Frame.AskLease ask = coordinator.state.askLease(answers, host.process().nowNanos());
         Epoch own = coordinator.state.upkeep().epoch();
         return () -> {
-            SimNode asked = node.node();
+            SimNode asked = model.node(node);
             asked.epoch = own.compareTo(asked.epoch) > 0 ? own : asked.epoch;
             Epoch newest = asked.epoch;
             Frame.Lease lease = node.spec.older()
                     ? null
                     : asked.leases.answer(host.id, ask, node.process().nowNanos());
             return () -> {
-                if (!banned.contains(node) && !isLost(node)) {
+                if (!leavesAlone(node) && !isLost(node)) {
                     coordinator.feed(new CoordinatorInput.Election(new Succession.Input.Reported(node.id, lease)));
                 }
                 if (newest.compareTo(coordinator.state.upkeep().epoch()) > 0) {
@@ -194,28 +253,36 @@ final class SimPlacement implements SimHeartbeat.Listener {
                 List.copyOf(watched.entrySet())
                         .forEach(each -> each.getValue().watchClosely(nodes.contains(each.getKey().id)));
             }
-            case UpkeepEffect.Note(boolean _, String text) -> host.tell("notes: " + text);
+            case UpkeepEffect.Note(boolean _, String text) -> coordinator.tell("notes: " + text);
             default -> {} // They change only speeds and messages.
         }
     }
 
-    private void plan(Function<SimPlanner, UpkeepInput> planning) {
+    private void refresh(Runnable then) {
         List<SimHost> nodes = List.copyOf(known.keySet());
         this.<Member>askAll(
-                nodes, (index, reply) -> reply.accept(nodes.get(index).node().describe()), replies -> {
+                nodes,
+                (index, reply) -> reply.accept(model.node(nodes.get(index)).describe()),
+                replies -> {
                     IntStream.range(0, nodes.size()).forEach(index -> describe(nodes.get(index), replies.get(index)));
-                    List<Member> working = known.values().stream()
-                            .filter(node -> !isLost(cluster.host(node.id()))
-                                    && coordinator.state.succession().mayUse(node.id()))
-                            .toList();
-                    feed(planning.apply(new SimPlanner(host, coordinator.state.neededContext(), working)));
+                    then.run();
                 });
+    }
+
+    private void plan(Function<SimPlanner, UpkeepInput> planning) {
+        refresh(() -> {
+            List<Member> working = known.values().stream()
+                    .filter(node -> !isLost(cluster.host(node.id()))
+                            && coordinator.state.succession().mayUse(node.id()))
+                    .toList();
+            feed(planning.apply(new SimPlanner(model, host, coordinator.state.neededContext(), working)));
+        });
     }
 
     private void transfer(long ticket, SimHost node, BiConsumer<SimNode, Consumer<UpkeepInput>> work) {
         this.<UpkeepInput>ask(
                 node,
-                reply -> work.accept(node.node(), result -> {
+                reply -> work.accept(model.node(node), result -> {
                     reply.accept(result);
                     announce(node);
                 }),
@@ -227,23 +294,18 @@ final class SimPlacement implements SimHeartbeat.Listener {
 
     /** Runs at the node. */
     private void tell(SimHost node, Command.ShardProgress progress) {
-        End news = cluster.streams.open(node, host);
-        news.send(_ ->
-                host.coordinator().feed(new CoordinatorInput.Placement(new UpkeepInput.Fetching(node.id, progress))));
-        news.close();
+        model.tell(node, host, there -> there.nodes.feed(new UpkeepInput.Fetching(node.id, progress)));
     }
 
     /** Runs at the node, which tells all coordinators what it has loaded. */
-    private static void announce(SimHost node) {
-        Member now = node.node().describe();
-        node.cluster.hosts.stream().filter(other -> other.spec.coordinates()).forEach(other -> {
-            End news = node.cluster.streams.open(node, other);
-            news.send(_ -> {
-                if (!other.leads()) {
-                    other.coordinator().nodes.describe(node, now);
-                }
-            });
-            news.close();
-        });
+    private void announce(SimHost node) {
+        Member now = model.node(node).describe();
+        cluster.hosts.stream()
+                .filter(other -> other.spec.coordinates())
+                .forEach(other -> model.tell(node, other, there -> {
+                    if (!there.state.succession().isWorking()) {
+                        there.nodes.describe(node, now);
+                    }
+                }));
     }
 }

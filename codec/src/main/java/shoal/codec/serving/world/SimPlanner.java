@@ -33,12 +33,12 @@ final class SimPlanner {
     private final int neededContext;
     private final List<Member> nodes;
 
-    SimPlanner(SimHost coordinator, int neededContext, List<Member> nodes) {
+    SimPlanner(SimModel model, SimHost coordinator, int neededContext, List<Member> nodes) {
         this.coordinator = coordinator;
         this.neededContext = neededContext;
         this.nodes = nodes;
-        sizes = coordinator.cluster.sizes;
-        parts = coordinator.cluster.parts;
+        sizes = model.sizes;
+        parts = model.parts;
     }
 
     UpkeepInput plan(UpkeepEffect.Plan wish) {
@@ -87,7 +87,9 @@ final class SimPlanner {
                         null,
                         ranges.stream()
                                 .map(range -> sizes.stepNanos(
-                                        coordinator.cluster.host(node.id()).hardware(), range.count(), 0))
+                                        sizes.machines().get(coordinator.cluster.host(node.id()).number),
+                                        range.count(),
+                                        0))
                                 .toList(),
                         PlacementPlanner.Doubt.NONE))
                 .toList();

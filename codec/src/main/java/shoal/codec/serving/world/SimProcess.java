@@ -1,6 +1,7 @@
 package shoal.codec.serving.world;
 
 import java.util.ArrayDeque;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import shoal.codec.base.Machine;
 import shoal.codec.sim.Simulation;
@@ -76,6 +77,11 @@ final class SimProcess {
 
     /** Returns the way to feed the machine. As on an event loop, inputs that its own effects cause wait for their turn. */
     <I, O> Consumer<I> drive(Machine<I, O> machine, I tick, Consumer<O> effects) {
+        return drive(machine, tick, effects, () -> false);
+    }
+
+    /** @param hasEnded from then on the machine gets no input */
+    <I, O> Consumer<I> drive(Machine<I, O> machine, I tick, Consumer<O> effects, BooleanSupplier hasEnded) {
         return new Consumer<>() {
             private final ArrayDeque<I> waiting = new ArrayDeque<>();
             private long plannedNanos = Long.MAX_VALUE;
@@ -83,6 +89,9 @@ final class SimProcess {
 
             @Override
             public void accept(I input) {
+                if (hasEnded.getAsBoolean()) {
+                    return;
+                }
                 waiting.add(input);
                 if (busy) {
                     return;

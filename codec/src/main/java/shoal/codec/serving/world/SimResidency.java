@@ -2,15 +2,13 @@ package shoal.codec.serving.world;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -31,16 +29,15 @@ import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.Routing;
 import shoal.codec.residency.Runner;
 import shoal.codec.residency.SwarmPicture;
-import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Right;
+import shoal.codec.wire.Sampling;
 
-/**
- * One machine's real {@link Residency}, with its clients. The cluster's own model has the machine's real coordinator, and its answers
- * take the real {@link Routing}. The further models have stand-ins.
- */
+/** One machine's real {@link Residency}, with the real coordinators that it starts and stops, and clients that take the real {@link Routing}. */
 final class SimResidency {
-    static final long MEMORY = 1200;
-
     final SimHost host;
     final SimDisk disk;
 
@@ -48,36 +45,24 @@ final class SimResidency {
     private final SimProcess process;
     private final Residency state;
     private final Consumer<ResidencyInput> driver;
-    private final Map<String, StandIn> coordinators = new LinkedHashMap<>();
+    private final Map<SimCoordinator, Started> coordinators = new LinkedHashMap<>();
     private final Map<Long, Asked> requests = new HashMap<>();
-    private final List<String> admitted = new ArrayList<>();
-    private final Map<Long, Consumer<@Nullable NodeId>> routed = new HashMap<>();
+    private final Map<Long, String> admitted = new HashMap<>();
     private final Deque<Runnable> looks = new ArrayDeque<>();
-    private Runner real = Runner.STARTING;
-    private long realRun = -1;
+    private Set<String> planned = Set.of();
+    private Set<String> held = Set.of();
     private long numbers;
 
-    private record Asked(String file, Runnable served) {}
+    /** @param routed gets the coordinator, or null if the request is refused */
+    private record Asked(String file, Consumer<@Nullable NodeId> routed) {}
 
-    private static final class StandIn {
-        final ResidencyEffect.Start task;
-        Runner runner = Runner.STARTING;
-        int answers;
-
-        StandIn(ResidencyEffect.Start task) {
-            this.task = task;
-        }
-
-        boolean isReady() {
-            return runner.state() == Runner.State.READY;
-        }
-    }
+    private record Started(ResidencyEffect.Start task, Runner told) {}
 
     SimResidency(SimModels models, SimHost host, SimDisk.Stored stored) {
         this.models = models;
         this.host = host;
         process = host.process();
-        state = new Residency(host.id, models.random.nextLong() | 1, MEMORY);
+        state = new Residency(host.id, models.random.nextLong() | 1, host.spec.stranger() ? 0 : SimModels.MEMORY);
         driver = process.drive(state, new ResidencyInput.Tick(), this::carryOut);
         disk = new SimDisk(this, models, stored);
     }
@@ -90,50 +75,73 @@ final class SimResidency {
         driver.accept(new ResidencyInput.Swarm(
                 models.takingPart().map(each -> each.id).toList(),
                 coordinating(),
-                Stream.concat(Stream.of(SimModels.REAL), models.all.stream()).toList()));
+                Stream.concat(Stream.of(SimModels.MAIN), models.all.stream()).toList()));
         disk.start();
         beat();
     }
 
     /** A coordinator's duty also changes with time alone, and an older one is polled. */
     private void beat() {
-        tellOfCoordinator();
+        List.copyOf(coordinators.keySet()).forEach(this::tellOf);
+        dropUnusedLayers();
         for (SimHost older : host.cluster.hosts) {
             if (older.spec.older() && older.spec.coordinates()) {
                 boolean answers = older.process().runs() && host.cluster.streams.reaches(host, older);
-                driver.accept(new ResidencyInput.Cards(older.id, answers ? List.of(card(older)) : List.of()));
+                driver.accept(new ResidencyInput.Cards(
+                        older.id, answers ? List.of(card(older.coordinator(), older)) : List.of()));
             }
         }
         process.after(1000, this::beat);
     }
 
-    private static CoordinatorCard card(SimHost of) {
-        return of.coordinator()
-                .state
-                .card(
-                        of.id,
-                        SimModels.REAL.file(),
-                        ModelFacts.UNKNOWN,
-                        of.process().nowNanos());
+    private static CoordinatorCard card(SimCoordinator of, SimHost at) {
+        return of.state.card(
+                at.id, of.model.file, ModelFacts.UNKNOWN, at.process().nowNanos());
     }
 
-    void tellOfCoordinator() {
-        if (realRun >= 0) {
-            Coordinator own = host.coordinator().state;
+    void tellOf(SimCoordinator own) {
+        if (coordinators.get(own) instanceof Started(ResidencyEffect.Start task, Runner told)) {
+            List<NodeId> nodes =
+                    own.state.ready() instanceof Pipeline pipeline ? List.copyOf(pipeline.nodes()) : List.of();
             var now = new Runner(
-                    own.loadState(() -> false, true),
+                    own.state.loadState(() -> !own.isReplica && own.nodes.fitsAlone(), own.nodes.hasMet()),
                     null,
-                    own.succession().leader(),
-                    false,
-                    own.requestCount() > 0,
-                    List.of(),
-                    List.of(),
+                    own.state.succession().leader(),
+                    own.isReplica,
+                    own.state.requestCount() > 0,
+                    nodes,
+                    own.nodes.roomy().stream()
+                            .filter(node -> !nodes.contains(node))
+                            .toList(),
                     "",
-                    card(host));
-            if (!now.equals(real)) {
-                real = now;
-                driver.accept(new ResidencyInput.Ran(realRun, now));
+                    card(own, host));
+            if (!now.equals(told)) {
+                coordinators.put(own, new Started(task, now));
+                driver.accept(new ResidencyInput.Ran(task.run(), now));
             }
+        }
+    }
+
+    /** As in the product, layers stay while a coordinator watches this node, since its orders can come before the plan. */
+    private void dropUnusedLayers() {
+        var now = new HashSet<String>();
+        for (SimModel model : models.further.values()) {
+            if (model.hasNode(host)) {
+                SimNode node = model.node(host);
+                if (!planned.contains(model.file)
+                        && inReach()
+                                .noneMatch(other -> model.coordinator(other.host) instanceof SimCoordinator watcher
+                                        && watcher.nodes.watches(host))) {
+                    List.copyOf(node.loaded).forEach(node::unload);
+                }
+                if (!node.loaded.isEmpty()) {
+                    now.add(model.file);
+                }
+            }
+        }
+        if (!now.equals(held)) {
+            held = now;
+            driver.accept(new ResidencyInput.Holds(now));
         }
     }
 
@@ -154,25 +162,37 @@ final class SimResidency {
      * @return what ends the request
      */
     Runnable route(Consumer<@Nullable NodeId> first) {
-        long request = ++numbers;
-        routed.put(request, first);
-        driver.accept(
-                new ResidencyInput.Acquire(request, SimModels.REAL.file(), Demand.UNSAID, Affinity.Conversation.NONE));
-        return () -> driver.accept(new ResidencyInput.Release(request));
+        long request = acquire(SimModels.MAIN.file(), Demand.UNSAID, first);
+        return () -> release(request);
     }
 
-    private void dispatch(Consumer<@Nullable NodeId> first, long sinceNanos, boolean confirmed) {
-        var wish = new Routing.Wish(SimModels.REAL.file(), true, null, Set.of());
+    private long acquire(String file, long keepMillis, Consumer<@Nullable NodeId> routed) {
+        long request = ++numbers;
+        requests.put(request, new Asked(file, routed));
+        driver.accept(new ResidencyInput.Acquire(request, file, keepMillis, Affinity.Conversation.NONE));
+        return request;
+    }
+
+    private void release(long request) {
+        requests.remove(request);
+        admitted.remove(request);
+        driver.accept(new ResidencyInput.Release(request));
+    }
+
+    private void dispatch(Asked asked, @Nullable NodeId replica, long sinceNanos, boolean confirmed) {
+        var wish = new Routing.Wish(asked.file(), true, replica, Set.of());
         switch (Routing.route(picture(), wish, Duration.ofNanos(process.nowNanos() - sinceNanos))) {
-            case Routing.Route.Here() -> first.accept(host.id);
-            case Routing.Route.There(NodeId there, boolean _) -> first.accept(there);
-            case Routing.Route.Wait() -> process.after(250, () -> dispatch(first, sinceNanos, false));
-            case Routing.Route.Refuse _ when !confirmed -> confirm(() -> dispatch(first, sinceNanos, true));
-            case Routing.Route.Refuse(String why) -> {
-                host.tell("refuses an answer: " + why);
-                first.accept(null);
-            }
+            case Routing.Route.Here() -> asked.routed().accept(host.id);
+            case Routing.Route.There(NodeId there, boolean _) -> asked.routed().accept(there);
+            case Routing.Route.Wait() -> process.after(250, () -> dispatch(asked, replica, sinceNanos, false));
+            case Routing.Route.Refuse _ when !confirmed -> confirm(() -> dispatch(asked, replica, sinceNanos, true));
+            case Routing.Route.Refuse(String why) -> refuse(asked, why);
         }
+    }
+
+    private void refuse(Asked asked, String why) {
+        host.tell("refuses a request for " + asked.file() + ": " + why);
+        asked.routed().accept(null);
     }
 
     /** Whether its picture has every machine as it is, and leads to the one coordinator that serves. */
@@ -183,7 +203,7 @@ final class SimResidency {
                                 == other.process().runs()
                         && other.leads()
                                 == other.id.equals(
-                                        swarm.overview(SimModels.REAL.file()).leader()));
+                                        swarm.overview(SimModels.MAIN.file()).leader()));
     }
 
     private List<NodeId> coordinating() {
@@ -193,11 +213,52 @@ final class SimResidency {
                 .toList();
     }
 
-    void ask(String file, long keepMillis, Runnable served) {
+    /** Asks one of the further models for a few tokens. */
+    void ask(String file, long keepMillis, Runnable over) {
         process.run(() -> {
-            requests.put(++numbers, new Asked(file, served));
-            driver.accept(new ResidencyInput.Acquire(numbers, file, keepMillis, Affinity.Conversation.NONE));
+            long request = numbers + 1;
+            boolean mustAnswer = models.isCalm() && models.fits(file);
+            Consumer<@Nullable RequestEvent> end = last -> {
+                Violation.unless(
+                        last instanceof RequestEvent.Finished || !mustAnswer || !models.isCalm(),
+                        "a request for " + file + " at " + host + " ends with " + last);
+                release(request);
+                over.run();
+            };
+            acquire(file, keepMillis, at -> {
+                if (at == null) {
+                    end.accept(null);
+                } else {
+                    SimModel model = models.of(file);
+                    SimHost there = host.cluster.host(at);
+                    model.<RequestEvent>ask(host, there, reply -> submit(model, there, reply), end);
+                }
+            });
         });
+    }
+
+    /** Runs at the coordinator's machine. */
+    private void submit(SimModel model, SimHost there, Consumer<RequestEvent> end) {
+        if (!(model.coordinator(there) instanceof SimCoordinator coordinator)) {
+            end.accept(new RequestEvent.Failed(ErrorCode.NOT_FOUND, there + " has no coordinator"));
+            return;
+        }
+        List<Integer> prompt = List.of(1, models.random.nextInt(2, 99));
+        coordinator.submit(
+                Request.generation(
+                        coordinator.nextId(),
+                        "",
+                        Request.Audience.STREAM,
+                        Set.of(),
+                        prompt,
+                        models.random.nextInt(2, 30),
+                        Sampling.GREEDY),
+                event -> {
+                    if (event instanceof RequestEvent.End) {
+                        end.accept(event);
+                    }
+                });
+        Objects.requireNonNull(models.machines.get(there)).tellOf(coordinator);
     }
 
     void unload(String file) {
@@ -210,14 +271,15 @@ final class SimResidency {
     }
 
     boolean hasRequests() {
-        return !requests.isEmpty();
+        return requests.values().stream().anyMatch(asked -> models.further.containsKey(asked.file()));
     }
 
     boolean isEmpty() {
         return !hasRequests()
-                && coordinators.isEmpty()
+                && held.isEmpty()
+                && coordinators.keySet().stream().allMatch(each -> each.model.isMain())
                 && state.states(process.nowNanos()).stream()
-                        .allMatch(each -> each.file().equals(SimModels.REAL.file()));
+                        .allMatch(each -> each.file().equals(SimModels.MAIN.file()));
     }
 
     private void carryOut(ResidencyEffect effect) {
@@ -226,44 +288,54 @@ final class SimResidency {
             case ResidencyEffect.Exchange(NodeId with, Report report) -> exchange(host.cluster.host(with), report);
             case ResidencyEffect.Probe(NodeId machine) -> exchange(host.cluster.host(machine), null);
             case ResidencyEffect.Confirmed() -> process.after(0, looks.removeFirst());
-            case ResidencyEffect.Start task
-            when task.file().equals(SimModels.REAL.file()) -> {
-                realRun = task.run();
-                real = Runner.STARTING;
-                tellOfCoordinator();
+            case ResidencyEffect.Start task -> start(task);
+            case ResidencyEffect.Stop(String file, boolean unloads) -> stop(models.of(file), unloads);
+            case ResidencyEffect.Steer order -> {
+                if (models.further.get(order.file()) instanceof SimModel model) {
+                    model.at(host, own -> own.nodes.steer(order));
+                }
             }
-            case ResidencyEffect.Stop(String file, boolean _)
-            when file.equals(SimModels.REAL.file()) -> throw new Violation("the model that must stay is dropped");
-            case ResidencyEffect.Admit(long request, NodeId _)
-            when routed.remove(request) instanceof Consumer<@Nullable NodeId> first ->
-                process.after(0, () -> dispatch(first, process.nowNanos(), false));
-            case ResidencyEffect.Start task -> {
-                host.tell("loads " + task.file() + (task.replica() ? " as a replica" : ""));
-                var coordinator = new StandIn(task);
-                coordinators.put(task.file(), coordinator);
-                process.after(models.random.nextInt(50, 900), () -> tend(coordinator));
+            case ResidencyEffect.Keep(Set<String> files) -> {
+                planned = files;
+                dropUnusedLayers();
             }
-            case ResidencyEffect.Stop(String file, boolean unloads) -> {
-                host.tell("drops " + file);
-                Violation.unless(
-                        Objects.requireNonNull(coordinators.remove(file)).answers == 0,
-                        "an answer of " + file + " is cut off");
-                Violation.unless(
-                        !unloads
-                                || !models.isCalm()
-                                || models.living().noneMatch(other -> other.admitted.contains(file)),
-                        file + " leaves under an admitted request");
-            }
-            case ResidencyEffect.Admit(long request, NodeId at) -> {
-                admitted.add(Objects.requireNonNull(requests.get(request)).file());
-                process.after(models.random.nextInt(100), () -> answer(request, at));
+            case ResidencyEffect.Admit(long request, NodeId replica) -> {
+                Asked asked = Objects.requireNonNull(requests.get(request));
+                admitted.put(request, asked.file());
+                process.after(0, () -> dispatch(asked, replica, process.nowNanos(), false));
             }
             case ResidencyEffect.Refuse(long request, String why) -> {
-                Violation.unless(!models.isCalm(), "a request is refused: " + why);
-                requests.remove(request);
+                Asked asked = Objects.requireNonNull(requests.get(request));
+                process.after(0, () -> refuse(asked, why));
             }
-            case ResidencyEffect.Steer _, ResidencyEffect.Keep _, ResidencyEffect.Wait _ -> {}
+            case ResidencyEffect.Wait _ -> {}
         }
+    }
+
+    /** The main model's coordinator runs from the start, also in the seeds that have no further models. */
+    private void start(ResidencyEffect.Start task) {
+        SimModel model = models.of(task.file());
+        SimCoordinator own = model.isMain() ? host.coordinator() : model.addCoordinator(host, task.replica());
+        coordinators.put(own, new Started(task, Runner.STARTING));
+        if (!model.isMain()) {
+            host.tell("loads " + task.file() + (task.replica() ? " as a replica" : ""));
+            own.startOnceItKnows(task.machines(), task.leads());
+        }
+        tellOf(own);
+    }
+
+    private void stop(SimModel model, boolean unloads) {
+        host.tell("drops " + model.file);
+        SimCoordinator own = Objects.requireNonNull(model.coordinator(host));
+        Violation.unless(!model.isMain(), "the model that must stay is dropped");
+        Violation.unless(own.state.requestCount() == 0, "an answer of " + model.file + " is cut off");
+        Violation.unless(
+                !unloads
+                        || !models.isCalm()
+                        || models.living().noneMatch(other -> other.admitted.containsValue(model.file)),
+                model.file + " leaves under an admitted request");
+        coordinators.remove(own);
+        model.stopCoordinator(host);
     }
 
     /** @param report null for a probe */
@@ -306,67 +378,6 @@ final class SimResidency {
                 .filter(other -> other.process.runs()
                         && host.cluster.streams.reaches(host, other.host)
                         && host.cluster.streams.reaches(other.host, host));
-    }
-
-    /** The first coordinator within reach leads. It has room unless another large model is ready. */
-    private void tend(StandIn own) {
-        String file = own.task.file();
-        if (coordinators.get(file) == own) {
-            SimResidency leader = own.task.replica()
-                    ? this
-                    : inReach()
-                            .filter(other ->
-                                    other.coordinators.get(file) instanceof StandIn each && !each.task.replica())
-                            .findFirst()
-                            .orElse(this);
-            boolean lacksRoom = !own.isReady()
-                    && !own.task.replica()
-                    && !file.equals(SimModels.SMALL)
-                    && inReach()
-                            .flatMap(other -> other.coordinators.values().stream())
-                            .anyMatch(each -> each.isReady()
-                                    && !List.of(file, SimModels.SMALL).contains(each.task.file()));
-            report(
-                    own,
-                    leader != this ? Runner.State.STANDS_BY : lacksRoom ? Runner.State.LACKS_ROOM : Runner.State.READY,
-                    leader == this ? null : leader.host.id);
-            process.after(1000, () -> tend(own));
-        }
-    }
-
-    private void report(StandIn own, Runner.State now, @Nullable NodeId leader) {
-        var runner = new Runner(now, null, leader, own.task.replica(), own.answers > 0, List.of(), coordinating());
-        if (!runner.equals(own.runner)) {
-            own.runner = runner;
-            driver.accept(new ResidencyInput.Ran(own.task.run(), runner));
-        }
-    }
-
-    private void answer(long request, @Nullable NodeId at) {
-        Asked asked = Objects.requireNonNull(requests.get(request));
-        int millis = models.random.nextInt(100, 3_000);
-        Optional<SimResidency> server = inReach()
-                .filter(other -> other.coordinators.get(asked.file()) instanceof StandIn each && each.isReady())
-                .min(Comparator.comparing(other -> !other.host.id.equals(at)));
-        Violation.unless(
-                server.isPresent() || !models.isCalm(),
-                "a request is admitted, and " + asked.file() + " is ready nowhere");
-        server.ifPresent(other -> {
-            StandIn coordinator = Objects.requireNonNull(other.coordinators.get(asked.file()));
-            other.count(coordinator, 1);
-            other.process.after(millis, () -> other.count(coordinator, -1));
-        });
-        process.after(millis, () -> {
-            admitted.remove(asked.file());
-            requests.remove(request);
-            driver.accept(new ResidencyInput.Release(request));
-            asked.served().run();
-        });
-    }
-
-    private void count(StandIn own, int answers) {
-        own.answers += answers;
-        report(own, own.runner.state(), own.runner.leader());
     }
 
     @Override

@@ -18,7 +18,6 @@ final class SimStreams {
     private static final int DIAL_MILLIS = 5_000;
 
     private final Simulation simulation;
-    private final RandomGenerator random;
     private final int mostDelayMicros;
     private final Set<End> open = new LinkedHashSet<>();
 
@@ -28,7 +27,6 @@ final class SimStreams {
     SimStreams(Simulation simulation, int hosts, int mostDelayMicros) {
         this.simulation = simulation;
         this.mostDelayMicros = mostDelayMicros;
-        random = simulation.random("network", 0);
         cuts = new int[hosts][hosts];
     }
 
@@ -143,10 +141,6 @@ final class SimStreams {
         }
     }
 
-    End open(SimHost from, SimHost to) {
-        return open(from, to, random);
-    }
-
     /** Traffic with a generator of its own leaves the rest of a seed's story as it is. */
     End open(SimHost from, SimHost to, RandomGenerator delays) {
         var end = new End(from, to, delays);
@@ -155,8 +149,8 @@ final class SimStreams {
     }
 
     /** Has the other host answer a question. The reply is null if the stream breaks first. */
-    <T> void ask(SimHost from, SimHost to, Consumer<Consumer<T>> answer, Consumer<@Nullable T> reply) {
-        End end = open(from, to).onClose(() -> reply.accept(null));
+    static <T> void ask(End end, Consumer<Consumer<T>> answer, Consumer<@Nullable T> reply) {
+        end.onClose(() -> reply.accept(null));
         end.send(far -> answer.accept(result -> far.send(_ -> {
             end.close();
             reply.accept(result);

@@ -32,7 +32,7 @@ final class SimTransfers {
             size = cluster.sizes.stage(layers).weightsBytes();
             left = cluster.sizes.layerBytes()
                     * IntStream.rangeClosed(layers.first(), layers.last())
-                            .filter(layer -> !host.stored.get(layer))
+                            .filter(layer -> !cluster.model.stored(host).get(layer))
                             .count();
         }
     }
@@ -64,8 +64,8 @@ final class SimTransfers {
                 .filter(other -> other != fetch.host && cluster.streams.reaches(other, fetch.host))
                 .toList();
         fetch.source = reached.stream()
-                .filter(other ->
-                        other.process().runs() && other.stored.nextClearBit(fetch.layers.first()) > fetch.layers.last())
+                .filter(other -> other.process().runs()
+                        && cluster.model.stored(other).nextClearBit(fetch.layers.first()) > fetch.layers.last())
                 .findFirst()
                 .orElse(null);
         double rate = reached.isEmpty() ? 0 : Math.min(fetch.host.hardware().disk(), rate(fetch.source, fetch.host, 0));
