@@ -74,9 +74,9 @@ class PlacementPlannerTest {
         var failure = assertThrows(
                 NoPlacementException.class,
                 () -> PlacementPlanner.plan(
-                        List.of(1000L, 2000L), List.of(node(0, 1500, Set.of(), null), node(1, 1500, Set.of(), null))));
+                        List.of(2000L, 4000L), List.of(node(0, 3000, Set.of(), null), node(1, 3000, Set.of(), null))));
         assertTrue(
-                failure.getMessage().contains("shard 1 needs 2,000 bytes, the largest node has 1,500"),
+                failure.getMessage().contains("largest part needs 4 kB, the largest node has 3 kB"),
                 failure.getMessage());
     }
 
