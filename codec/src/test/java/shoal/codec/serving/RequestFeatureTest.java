@@ -28,8 +28,9 @@ class RequestFeatureTest {
         assertTrue(Files.readString(DOCS.resolve("operate/SCHEDULING.md")).contains(row), row);
     }
 
+    /** The constant for KV backups has the name under which it was released. */
     private static String name(RequestFeature feature) {
-        return feature.name().toLowerCase(Locale.ROOT).replace('_', ' ').replace("kv", "KV");
+        return feature.name().toLowerCase(Locale.ROOT).replace('_', ' ').replace("kv replicas", "KV backups");
     }
 
     @Test

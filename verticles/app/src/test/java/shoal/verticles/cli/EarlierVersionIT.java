@@ -1,5 +1,7 @@
 package shoal.verticles.cli;
 
+import tools.jackson.databind.JsonNode;
+import java.util.function.Predicate;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -135,12 +137,12 @@ final class EarlierVersionIT {
         try (var program = new Program(directory)) {
             var up = machine(program, old, "up", Program.MODEL.toString());
             code = JoinIT.code(up.awaitLine("sh1-"));
-            expected = ask(machine(program, old, "join", code));
+            expected = askUnderAnOldOwner(machine(program, old, "join", code));
         }
         // This comes first, since the migration of an owner's store has no way back.
         try (var program = new Program(directory)) {
             machine(program, old, "up").awaitLine("page and API");
-            assertEquals(expected, ask(machine(program, today, "join")));
+            assertEquals(expected, askUnderAnOldOwner(machine(program, today, "join")));
         }
         try (var program = new Program(directory)) {
             machine(program, today, "up").awaitLine("page and API");
@@ -171,8 +173,20 @@ final class EarlierVersionIT {
     }
 
     private static List<String> ask(Program.Running member) throws Exception {
+        return ask(member, swarm -> Streams.in(swarm, "serving").size() == 2);
+    }
+
+    /** Its coordinator begins with both nodes, but may then move all layers to the one that it has measured to be faster. */
+    private static List<String> askUnderAnOldOwner(Program.Running member) throws Exception {
+        return ask(member, swarm -> {
+            int serving = Streams.in(swarm, "serving").size();
+            return serving == 2 || serving == 1 && Streams.in(swarm, "standby").size() == 1;
+        });
+    }
+
+    private static List<String> ask(Program.Running member, Predicate<JsonNode> isReady) throws Exception {
         try (var api = new Streams(JoinIT.api(member), 20)) {
-            api.awaitSwarm(swarm -> Streams.in(swarm, "serving").size() == 2);
+            api.awaitSwarm(isReady);
             api.awaitHealth();
             return api.begin(2).texts();
         }
