@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -47,12 +48,15 @@ public final class Integrity {
     private final List<StoreEntry> retired = new CopyOnWriteArrayList<>();
 
     /** The files in use that other programs may write to, as they looked last. */
-    private final Map<StoreEntry, Fingerprint> exposed = new ConcurrentHashMap<>();
+    private final Map<StoreEntry, Look> exposed = new ConcurrentHashMap<>();
 
     /** Those of them that a background check has found written over, before {@link #findOverwritten} came to look. */
     private final Set<Hash256> overwritten = ConcurrentHashMap.newKeySet();
 
     private volatile Runnable dueListener = () -> {};
+
+    /** @param file a real path, since the link that the store knew goes as soon as the file has changed */
+    private record Look(Path file, Fingerprint fingerprint) {}
 
     Integrity(ShardStore store, FileHasher hasher, StoreNotes notes) {
         this.store = store;
@@ -112,14 +116,14 @@ public final class Integrity {
         use(entry, Bitfield.all(entry.metainfo.pieces().count()), joinedRoot);
     }
 
-    private void use(StoreEntry entry, Bitfield pieces, Hash256 usedAs) {
+    private void use(StoreEntry entry, Bitfield pieces, Hash256 usedAs) throws IOException {
         boolean isForeign = !store.isOurs(entry);
         synchronized (entry) {
             entry.used.or(pieces.toBitSet());
             entry.usedAs = usedAs;
             overwritten.remove(usedAs);
-            if (isForeign && entry.fingerprint != null) {
-                exposed.putIfAbsent(entry, entry.fingerprint);
+            if (isForeign && entry.fingerprint != null && Files.exists(entry.path)) {
+                exposed.putIfAbsent(entry, new Look(entry.path.toRealPath(), entry.fingerprint));
             }
         }
         dueListener.run();
@@ -135,19 +139,17 @@ public final class Integrity {
         var found = new HashSet<Hash256>();
         exposed.forEach((entry, before) -> {
             try {
-                Path path;
                 BitSet used;
                 synchronized (entry) {
-                    path = entry.path;
                     used = (BitSet) entry.used.clone();
                     if (!entry.channel.isOpen()) {
                         exposed.remove(entry);
                         return;
                     }
                 }
-                Fingerprint now = Fingerprint.of(path);
-                if (now.fileKey().equals(before.fileKey()) && !now.equals(before)) {
-                    exposed.put(entry, now);
+                Fingerprint now = Fingerprint.of(before.file);
+                if (now.fileKey().equals(before.fingerprint.fileKey()) && !now.equals(before.fingerprint)) {
+                    exposed.put(entry, new Look(before.file, now));
                     if (isHeld(entry) && !hash(entry, used)) {
                         exposed.remove(entry);
                         found.add(entry.usedAs);

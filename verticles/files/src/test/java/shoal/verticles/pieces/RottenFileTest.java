@@ -278,4 +278,18 @@ class RottenFileTest {
             assertEquals(Set.of(), store.integrity().findOverwritten());
         }
     }
+
+    @Test
+    void anOverwrittenFileIsFoundAlsoIfItsLinkWasDeletedMeanwhile() throws IOException {
+        try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
+            Path link = Files.createSymbolicLink(directory.resolve("link.gguf"), usersCopy);
+            StoredFile file = store.adopt(link);
+            store.hold(file.piecesRoot(), "a stage");
+            store.integrity().use(file.piecesRoot(), file.verified());
+            Files.write(usersCopy, Arrays.copyOf(bytes, IN_FIRST_LAYERS));
+            Files.delete(link);
+            store.sweep();
+            assertEquals(Set.of(file.piecesRoot()), store.integrity().findOverwritten());
+        }
+    }
 }
