@@ -328,6 +328,8 @@ class HouseTest {
         may("verticles.swarm", "codec.pipeline");
         List.of("verticles.hub", "verticles.cli.machine", "bench.serving").forEach(user -> may(user, "codec.draft"));
         may("verticles.web", "verticles.disk");
+        may("verticles.launcher", "bridge.vision");
+        may("verticles.api.http", "verticles.identity");
         may("verticles.launcher", "verticles.lan");
         may("verticles.cli.common", "bridge.library");
         may("verticles.cli.model", "bridge.library");
@@ -429,7 +431,7 @@ class HouseTest {
         may("verticles.scrub", "codec.metainfo");
         may("verticles.inferencestage", "codec.metainfo", "codec.swarm");
         may("verticles.driver", "codec.base");
-        may("verticles.disk");
+        may("verticles.disk", "codec.base");
         for (String user : List.of(
                 "cli.files",
                 "cli.model",

@@ -5,12 +5,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.ModelConverter;
 import shoal.bridge.make.FileType;
@@ -32,10 +31,12 @@ final class Conversions {
     private static final Pattern DIRECTORY = Pattern.compile("(?<kind>\\w+)-((?<version>\\d{1,4})\\.)?\\w+");
 
     private final Path root;
+    private final OwnDownloads own;
     private final ResolveListener listener;
 
-    Conversions(Path root, ResolveListener listener) {
-        this.root = root;
+    Conversions(HubSettings settings, ResolveListener listener) {
+        root = settings.conversionCache();
+        own = new OwnDownloads(settings);
         this.listener = listener;
     }
 
@@ -106,11 +107,11 @@ final class Conversions {
                 () -> listener.note("waiting for another process that converts " + source.label()),
                 () -> {
                     if (!Files.isRegularFile(file)) {
-                        if (source.isMutable()) { // The others are conversions of files that have changed since.
-                            deleteFolders(home, kind + "-*", List.of(directory, directoryOf(first)));
-                        }
                         Files.createDirectories(directory);
                         convert(folder, type, file);
+                        if (source.isMutable()) { // The others are conversions of files that have changed since.
+                            deleteUnclaimed(home, kind + "-*", List.of(directory, directoryOf(first)));
+                        }
                     }
                 });
         return file;
@@ -182,15 +183,19 @@ final class Conversions {
         return Hash256.sha256(text.getBytes(StandardCharsets.UTF_8)).toHex().substring(0, 16);
     }
 
-    private static void deleteFolders(Path parent, String glob, List<Path> spared) throws IOException {
+    private void deleteUnclaimed(Path parent, String glob, List<Path> spared) throws IOException {
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(parent, glob)) {
             for (Path folder : folders) {
-                if (spared.contains(folder)) {
-                    continue;
-                }
-                try (Stream<Path> all = Files.walk(folder)) {
-                    for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-                        Files.delete(path);
+                if (!spared.contains(folder)) {
+                    own.delete(
+                            LibraryFolders.names(folder).stream()
+                                    .filter(name -> !name.equals(SOURCE_NOTE))
+                                    .map(folder::resolve)
+                                    .toList(),
+                            null,
+                            Set.of());
+                    if (LibraryFolders.names(folder).isEmpty()) {
+                        Files.delete(folder);
                     }
                 }
             }

@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.web.Tokens;
@@ -49,8 +50,14 @@ final class HubSettings {
                 .resolve("shoal");
     }
 
+    /** Where commands keep the models that they are given by a web address. */
+    Path downloadsOfUp() {
+        return DefaultStore.of(environment).root().resolve("web");
+    }
+
     /** The variable that forbids requests, or null if they are allowed. */
-    @Nullable String offlineVariable() {
+    @Nullable
+    String offlineVariable() {
         String variable = first("HF_HUB_OFFLINE").isEmpty() ? "TRANSFORMERS_OFFLINE" : "HF_HUB_OFFLINE";
         return isTrue(variable) ? variable : null;
     }

@@ -257,7 +257,7 @@ public final class ModelResolver {
     }
 
     private Conversions conversions() {
-        return new Conversions(settings.conversionCache(), listener);
+        return new Conversions(settings, listener);
     }
 
     private static Choice choose(ModelSource source, String path, String tag) throws IOException {

@@ -3,9 +3,8 @@ package shoal.verticles.hub;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -13,23 +12,51 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.ModelConverter;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.disk.BusyFiles;
+import shoal.verticles.disk.WrittenFiles;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.MissingNode;
 
 /**
- * Tells the files that Shoal wrote from the others in the hub's cache, which it shares with other programs, and deletes only those.
+ * The files that Shoal writes outside its stores: into the hub's cache, which it shares with other programs, and into its folders of
+ * conversions and downloads. It tells {@link WrittenFiles} what is known about them, and which of them a store still claims.
  * All paths are real ones, and all methods block.
  */
 public final class OwnDownloads {
     private final HubSettings settings;
+    private final @Nullable Path downloads;
 
     public OwnDownloads(Map<String, String> environment) {
-        this(new HubSettings(environment));
+        this(new HubSettings(environment), null);
     }
 
     OwnDownloads(HubSettings settings) {
+        this(settings, null);
+    }
+
+    /** @param downloads a store's folder for what it pulls from other servers than the hub */
+    public OwnDownloads(Map<String, String> environment, Path downloads) {
+        this(new HubSettings(environment), downloads);
+    }
+
+    private OwnDownloads(HubSettings settings, @Nullable Path downloads) {
         this.settings = settings;
+        this.downloads = downloads;
+    }
+
+    /** The variables by which another process finds these same caches, whatever its own are. */
+    public Map<String, String> places() {
+        try {
+            return Map.of(
+                    "HF_HUB_CACHE", settings.hubCache().toString(),
+                    "HF_ASSETS_CACHE", String.valueOf(settings.conversionCache().getParent()));
+        } catch (ProfileException noHome) {
+            return Map.of();
+        }
     }
 
     /** Whether the address is a file of a repository on this user's hub. */
@@ -41,8 +68,7 @@ public final class OwnDownloads {
     }
 
     void mark(Path file) throws IOException {
-        Files.createDirectories(marks());
-        Files.writeString(markOf(file), "");
+        new WrittenFiles(marks()).mark(file, version(file));
     }
 
     /** Notes a store that serves files of the cache, by its list of them, so that another store of this user leaves them alone. */
@@ -55,36 +81,64 @@ public final class OwnDownloads {
         }
     }
 
-    public List<Path> otherUsers(Path own) throws IOException {
-        var others = new ArrayList<Path>();
-        try {
-            Path stores = marks().resolve("stores");
-            for (String name : LibraryFolders.names(stores)) {
-                Path list = Path.of(LibraryFolders.text(stores.resolve(name)));
-                if (Files.isRegularFile(list) && !(Files.exists(own) && Files.isSameFile(list, own))) {
-                    others.add(list);
+    /** The files that the stores claim, with their sources. @param own the list of a store that is left out */
+    private Set<Path> claimed(@Nullable Path own) throws IOException {
+        var claimed = new HashSet<Path>();
+        Path stores = marks().resolve("stores");
+        for (String name : LibraryFolders.names(stores)) {
+            Path list = Path.of(LibraryFolders.text(stores.resolve(name)));
+            if (Files.isRegularFile(list) && !(own != null && Files.exists(own) && Files.isSameFile(list, own))) {
+                for (JsonNode claim : claims(list)) {
+                    for (JsonNode path : claim.path("paths")) {
+                        claimed.add(Path.of(path.asString()));
+                        claimed.addAll(sourcesOf(Path.of(path.asString())));
+                    }
                 }
             }
-        } catch (ProfileException noHome) { // There is no cache.
         }
-        return others;
+        return claimed;
+    }
+
+    private static JsonNode claims(Path list) throws IOException {
+        try {
+            return JsonMapper.shared().readTree(Files.readAllBytes(list));
+        } catch (JacksonException damaged) { // Its store begins it anew.
+            return MissingNode.getInstance();
+        }
     }
 
     private Path marks() {
-        return settings.hubCache().resolve(".locks").resolve("shoal-written");
+        try {
+            return settings.hubCache().resolve(".locks").resolve("shoal-written");
+        } catch (ProfileException noHome) { // There is no cache, and so no mark is found.
+            return Objects.requireNonNullElse(downloads, Path.of("")).resolve("shoal-written");
+        }
     }
 
     /** A file that another program has downloaded again has another time, and so no mark. */
-    private Path markOf(Path file) throws IOException {
-        return marks().resolve(Conversions.shortHash(
-                file.getFileName() + " " + Files.size(file) + " " + Files.getLastModifiedTime(file)));
+    private static String version(Path file) throws IOException {
+        return Files.size(file) + " " + Files.getLastModifiedTime(file);
+    }
+
+    private WrittenFiles.Candidate candidate(Path file, boolean isNeeded) throws IOException {
+        boolean isInOwnPlace = isConversion(file)
+                || isDownload(file)
+                || liesIn(settings::hubCache, file) && file.toString().endsWith(RepositoryCache.PARTIAL);
+        return new WrittenFiles.Candidate(
+                file, liesIn(settings::hubCache, file) ? version(file) : "", isInOwnPlace, isNeeded);
     }
 
     public boolean isOwn(Path file) throws IOException {
-        return Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
-                && (isConversion(file)
-                        || liesIn(settings::hubCache, file)
-                                && (file.toString().endsWith(RepositoryCache.PARTIAL) || Files.exists(markOf(file))));
+        return Files.exists(file) && new WrittenFiles(marks()).isWritten(candidate(file, false));
+    }
+
+    /** Those of {@code up} lie below the default store, in a folder for each address. */
+    private boolean isDownload(Path file) throws IOException {
+        Path folder = Objects.requireNonNull(file.getParent());
+        return downloads != null && file.startsWith(downloads)
+                || String.valueOf(folder.getFileName()).matches("\\p{XDigit}{16}")
+                        && Files.isDirectory(settings.downloadsOfUp())
+                        && settings.downloadsOfUp().toRealPath().equals(folder.getParent());
     }
 
     private boolean isConversion(Path file) throws IOException {
@@ -112,25 +166,41 @@ public final class OwnDownloads {
         return sources;
     }
 
-    /** Deletes them, and forgets where they were. */
+    /** Deletes them, and forgets where they were. Every store can do without them. */
     public void deleteSources(Path file) throws IOException {
         Set<Path> sources = sourcesOf(file);
         for (Path source : sources) {
-            delete(source);
+            delete(source, false);
         }
         if (!sources.isEmpty()) {
             Files.delete(file.resolveSibling(Conversions.SOURCE_NOTE));
         }
     }
 
-    /** Leaves a file alone unless it {@link #isOwn}. */
-    public void delete(Path file) throws IOException {
-        if (!isOwn(file)) {
+    /**
+     * Deletes those of the files that Shoal wrote and no store claims.
+     *
+     * @param own the list of the store that asks, which counts only with {@code staying}
+     */
+    public void delete(Collection<Path> files, @Nullable Path own, Set<Path> staying) throws IOException {
+        Set<Path> needed = claimed(own);
+        needed.addAll(staying);
+        for (Path file : files) {
+            if (Files.exists(file)) {
+                delete(file.toRealPath(), needed.contains(file.toRealPath()));
+            }
+        }
+    }
+
+    private void delete(Path file, boolean isNeeded) throws IOException {
+        var written = new WrittenFiles(marks());
+        WrittenFiles.Candidate candidate = candidate(file, isNeeded);
+        if (!written.mayDelete(candidate)) {
             return;
         }
         if (isConversion(file)) {
             Files.deleteIfExists(file.resolveSibling(Conversions.SOURCE_NOTE));
-        } else {
+        } else if (!isDownload(file)) {
             // The hub's client takes a link without its blob for a damaged cache.
             Path snapshots = Objects.requireNonNull(file.getParent()).resolveSibling("snapshots");
             for (String name : LibraryFolders.filesBelow(snapshots)) {
@@ -140,8 +210,6 @@ public final class OwnDownloads {
                 }
             }
         }
-        Path mark = markOf(file);
-        BusyFiles.delete(file);
-        Files.deleteIfExists(mark);
+        written.delete(candidate);
     }
 }

@@ -9,7 +9,7 @@ import java.util.Locale;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 
-/** Which files go when there is not enough room for another: those used longest ago, never one that is pinned or in use. */
+/** Which files go when there is not enough room for another: those used longest ago, never one that is pinned, in use or its user's. */
 final class Eviction {
     private Eviction() {}
 
@@ -30,7 +30,8 @@ final class Eviction {
         for (StoreEntry entry : own) {
             Hash256 root = entry.root();
             held += entry.heldBytes() + (root.equals(coming) ? 0 : entry.comingBytes(notes));
-            if (!root.equals(coming) && !notes.isNeeded(root)) {
+            if (!root.equals(coming)
+                    && (entry.map != null ? !notes.isNeeded(root) : notes.mayEvict(entry.path, root))) {
                 candidates.add(entry);
             }
         }
@@ -40,8 +41,8 @@ final class Eviction {
         if (held - freeable + wantedBytes > quota) {
             throw new IOException(String.format(
                     Locale.ROOT,
-                    "%s needs %s, store.quotaBytes is %s, and %s of that is pinned or in use. "
-                            + "Raise the quota, or unpin something (shoal ls shows what).",
+                    "%s needs %s, store.quotaBytes is %s, and %s of that is pinned, in use or not written by Shoal. "
+                            + "Raise the quota, or unpin or move something (shoal ls shows what).",
                     name,
                     ByteSize.text(wantedBytes),
                     ByteSize.text(quota),

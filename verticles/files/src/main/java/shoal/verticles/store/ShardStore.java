@@ -5,7 +5,9 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -17,6 +19,7 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.InfoHash;
@@ -133,12 +136,12 @@ public final class ShardStore implements AutoCloseable {
         return notes.isPinned(piecesRoot);
     }
 
-    /** Whether a whole file lies in the store itself, and no download of this version is known to have written it. */
+    /** Whether a whole file lies in the store itself, and Shoal is not known to have written it. */
     public synchronized boolean isUsersOwn(Hash256 piecesRoot) {
         return entries.get(piecesRoot) instanceof StoreEntry entry
                 && entry.map == null
                 && isOurs(entry)
-                && !notes.wasFetched(piecesRoot);
+                && !notes.isWritten(entry.path, piecesRoot);
     }
 
     /** The bytes of a file that lie in the store itself; 0 for one that is used in place. */
@@ -391,8 +394,8 @@ public final class ShardStore implements AutoCloseable {
 
     /**
      * Prepares to write a file's pieces. If the content is already here, perhaps with another name and piece length,
-     * that file is returned, and the caller must use it. A damaged file of the store becomes partial again, and one
-     * outside it is left as it is, for a new one.
+     * that file is returned, and the caller must use it. A damaged file that Shoal wrote becomes partial again, and any
+     * other is left as it is, for a new one.
      *
      * @param wantedBytes how much will be written. That much must be free, and counts against the quota while the file
      *     is {@link #hold held}
@@ -410,7 +413,6 @@ public final class ShardStore implements AutoCloseable {
             PartialFiles.requireName(metainfo.name());
             entry = partials.create(metainfo);
             put(entry);
-            notes.markFetched(metainfo.piecesRoot());
         }
         entry.expectedBytes = entry.heldBytes() + wantedBytes;
         names.putIfAbsent(metainfo.infoHash(), entry.metainfo);
@@ -420,7 +422,7 @@ public final class ShardStore implements AutoCloseable {
 
     private StoreEntry makeRepairable(StoreEntry damaged) throws IOException {
         StoreEntry repairable = damaged;
-        if (isOurs(damaged) && Files.isWritable(damaged.path)) {
+        if (isOurs(damaged) && !isUsersOwn(damaged.root()) && Files.isWritable(damaged.path)) {
             synchronized (damaged) {
                 partials.reopen(damaged);
             }
@@ -428,7 +430,6 @@ public final class ShardStore implements AutoCloseable {
             partials.delete(damaged.root());
             repairable = partials.create(damaged.metainfo);
             put(repairable);
-            notes.markFetched(damaged.root());
         }
         known.forget(damaged.root());
         return repairable;
@@ -534,7 +535,7 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Moves a fully written file durably to its final place, replacing any file of that name. A file that was already
+     * Moves a fully written file durably to its final place, replacing a file of that name that Shoal wrote. A file that was already
      * complete stays where it is. Readers are not disturbed.
      *
      * @throws IllegalStateException if pieces are missing
@@ -567,6 +568,7 @@ public final class ShardStore implements AutoCloseable {
         Path place = freePlace(entry);
         forgetAllAt(place);
         FileWriter.moveOrCopy(bytes, place);
+        notes.markWritten(place, metainfo.piecesRoot());
         remove(standIn);
         Metainfo named = metainfo.named(String.valueOf(place.getFileName()));
         if (entries.containsKey(named.piecesRoot())) {
@@ -581,13 +583,33 @@ public final class ShardStore implements AutoCloseable {
         return whole.view();
     }
 
-    /** Chooses a file's destination: its own name, unless a pinned or held file lies there. */
+    /** Chooses a file's destination: its own name, unless a file lies there that must stay. */
     private Path freePlace(StoreEntry entry) {
-        String name = entry.metainfo.name();
-        Path place = shards.resolve(name);
-        boolean taken = entries.values().stream()
-                .anyMatch(other -> other != entry && other.path.equals(place) && notes.isNeeded(other.root()));
-        return taken ? shards.resolve(entry.root().toShortHex() + "-" + name) : place;
+        Path place = shards.resolve(entry.metainfo.name());
+        boolean isFree = !Files.exists(place, LinkOption.NOFOLLOW_LINKS)
+                || at(place).anyMatch(other -> other == entry || notes.mayEvict(place, other.root()));
+        return isFree ? place : beside(place, entry.root());
+    }
+
+    private static Path beside(Path place, Hash256 piecesRoot) {
+        return place.resolveSibling(piecesRoot.toShortHex() + "-" + place.getFileName());
+    }
+
+    private Stream<StoreEntry> at(Path place) {
+        return entries.values().stream().filter(entry -> entry.path.equals(place));
+    }
+
+    /** Frees a name for a file that must have it. A user's own file of that name is renamed. */
+    private void vacate(Path place) throws IOException {
+        boolean isUsers = Files.isRegularFile(place, LinkOption.NOFOLLOW_LINKS)
+                && at(place).noneMatch(other -> notes.isWritten(place, other.root()));
+        forgetAllAt(place);
+        if (isUsers) {
+            Files.move(
+                    place,
+                    beside(place, hash(place, Fingerprint.of(place)).piecesRoot()),
+                    StandardCopyOption.REPLACE_EXISTING);
+        }
     }
 
     /**
@@ -611,8 +633,9 @@ public final class ShardStore implements AutoCloseable {
             }
             String name = String.valueOf(target.getFileName());
             Path place = FileWriter.directoryOf(target).toRealPath().resolve(name);
-            forgetAllAt(place);
+            vacate(place);
             FileWriter.moveOrCopy(entry.path, place);
+            notes.markWritten(place, piecesRoot);
             entry.map.close();
             entry.map = null;
             entry.path = place;
@@ -735,7 +758,7 @@ public final class ShardStore implements AutoCloseable {
     // --------------------------------------------------------------------------------------------- removal
 
     /**
-     * Deletes a file of this store, or forgets one outside it, and returns whether it was known. Mapped slices stay
+     * Deletes a file that Shoal wrote into this store, or forgets any other, and returns whether it was known. Mapped slices stay
      * valid.
      */
     public synchronized boolean remove(Hash256 piecesRoot) throws IOException {
@@ -745,13 +768,13 @@ public final class ShardStore implements AutoCloseable {
         }
         StoredFile view = entry.view();
         forget(entry);
-        notes.forget(piecesRoot);
-        torrents.forget(piecesRoot);
         if (entry.map != null) {
             partials.delete(piecesRoot);
         } else if (isOurs(entry)) {
-            BusyFiles.delete(entry.path);
+            notes.delete(entry.path, piecesRoot);
         }
+        notes.forget(piecesRoot);
+        torrents.forget(piecesRoot);
         removalListeners.forEach(listener -> listener.accept(view));
         return true;
     }
@@ -923,6 +946,7 @@ public final class ShardStore implements AutoCloseable {
         for (StoreEntry whole : known.recall()) {
             put(whole);
         }
+        notes.takeOverMarks(entries.values().stream().filter(this::isOurs).toList());
         for (StoreEntry partial : partials.recover(entries::containsKey)) {
             put(partial);
         }

@@ -15,7 +15,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.disk.BusyFiles;
 
 /**
  * Lists a store on disk without opening it, so it also works while another process has the store open. It hashes only
@@ -225,8 +224,14 @@ public final class StoreCatalog {
         notes.pin(item.metainfo().piecesRoot(), pinned);
     }
 
+    private boolean isWritten(Item item) {
+        return !item.elsewhere()
+                && (!FileWriter.liesIn(shards, item.path())
+                        || notes.isWritten(item.path(), item.metainfo().piecesRoot()));
+    }
+
     /**
-     * Deletes a file; one that lies elsewhere is only forgotten. While a process has the store open, a complete file is
+     * Deletes a file; one that Shoal did not write into this store is only forgotten. While a process has the store open, a complete file is
      * deleted anyway, and that process notices.
      *
      * @throws IOException in one line if it is in use or pinned, or still downloading
@@ -244,11 +249,11 @@ public final class StoreCatalog {
             try (ShardStore store = ShardStore.open(root, shards, BlockHasher.plain())) {
                 store.remove(item.metainfo().piecesRoot());
             }
-        } else if (item.elsewhere()) {
+        } else if (!isWritten(item)) {
             throw new IOException(name + " lies at " + item.path() + " and is served by " + openIn
                     + ". Delete it there, or stop that process first.");
         } else if (item.isWhole()) {
-            BusyFiles.delete(item.path());
+            notes.delete(item.path(), item.metainfo().piecesRoot());
         } else {
             throw new IOException(name + " is partial and known to " + openIn + ". Stop that process first.");
         }

@@ -15,10 +15,11 @@ import java.util.Map;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.disk.WrittenFiles;
 
 /**
  * Small files beside a store's content, named by pieces root, which another process can read. They record which files
- * must stay ({@code pins}), which are in use and by what ({@code uses}), and when each was last used (the time of its
+ * Shoal wrote ({@code written}), which must stay ({@code pins}), which are in use and by what ({@code uses}), and when each was last used (the time of its
  * note under {@code used}). This class is thread-safe.
  */
 final class StoreNotes {
@@ -28,6 +29,7 @@ final class StoreNotes {
     private final Path uses;
     private final Path used;
     private final Path fetched;
+    private final WrittenFiles written;
     private final Map<Hash256, List<String>> users = new HashMap<>();
     private final Map<Hash256, Long> touched = new HashMap<>();
 
@@ -36,6 +38,7 @@ final class StoreNotes {
         uses = root.resolve("uses");
         used = root.resolve("used");
         fetched = root.resolve("fetched");
+        written = new WrittenFiles(root.resolve("written"));
     }
 
     /** Creates the directories, and clears the uses that an earlier process left. */
@@ -59,13 +62,46 @@ final class StoreNotes {
         }
     }
 
-    /** A download has made the file, as opposed to a person who copied it here. */
-    void markFetched(Hash256 piecesRoot) throws IOException {
-        Files.writeString(Files.createDirectories(fetched).resolve(piecesRoot.toHex()), "");
+    /** Shoal has put the file there, as opposed to a person who copied it. */
+    void markWritten(Path file, Hash256 piecesRoot) throws IOException {
+        written.mark(file, piecesRoot.toHex());
     }
 
-    boolean wasFetched(Hash256 piecesRoot) {
-        return Files.exists(fetched.resolve(piecesRoot.toHex()));
+    /** Version 0.3 marked a pieces root, whatever file had it. @param whole the files that lie in the store itself */
+    void takeOverMarks(List<StoreEntry> whole) throws IOException {
+        for (StoreEntry entry : whole) {
+            if (Files.exists(fetched.resolve(entry.root().toHex()))) {
+                markWritten(entry.path, entry.root());
+            }
+        }
+        if (Files.isDirectory(fetched)) { // A command keeps a store of its own there.
+            try (Stream<Path> all = Files.list(fetched)) {
+                for (Path mark : all.filter(
+                                each -> String.valueOf(each.getFileName()).matches("\\p{XDigit}{64}"))
+                        .toList()) {
+                    Files.delete(mark);
+                }
+            }
+        }
+    }
+
+    boolean isWritten(Path file, Hash256 piecesRoot) {
+        return written.isWritten(candidate(file, piecesRoot, false));
+    }
+
+    /** Whether the store may delete a whole file to make room, or to use its name. */
+    boolean mayEvict(Path file, Hash256 piecesRoot) {
+        return written.mayDelete(candidate(file, piecesRoot, isNeeded(piecesRoot)));
+    }
+
+    /** Returns false if the whole file stays, because it is pinned or its user's. What still maps it is not disturbed. */
+    boolean delete(Path file, Hash256 piecesRoot) throws IOException {
+        return written.delete(candidate(file, piecesRoot, isPinned(piecesRoot)));
+    }
+
+    private static WrittenFiles.Candidate candidate(Path file, Hash256 piecesRoot, boolean isNeeded) {
+        return new WrittenFiles.Candidate(
+                file, piecesRoot.toHex(), StoredFile.isLoan(String.valueOf(file.getFileName())), isNeeded);
     }
 
     boolean isPinned(Hash256 piecesRoot) {
@@ -148,7 +184,6 @@ final class StoreNotes {
     synchronized void forget(Hash256 piecesRoot) throws IOException {
         touched.remove(piecesRoot);
         Files.deleteIfExists(used.resolve(piecesRoot.toHex()));
-        Files.deleteIfExists(fetched.resolve(piecesRoot.toHex()));
         Files.deleteIfExists(pins.resolve(piecesRoot.toHex()));
     }
 }

@@ -30,6 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.web.ResumableDownload;
+import tools.jackson.databind.json.JsonMapper;
 
 class ModelResolverTest {
     private static final String NAME = "hf.co/" + LocalHub.REPOSITORY;
@@ -419,6 +420,26 @@ class ModelResolverTest {
         assertFalse(Files.exists(first));
         Files.write(weights, Arrays.copyOf(Files.readAllBytes(weights), 5000));
         assertRefused(folder.toString(), "model-00002-of-00002.safetensors");
+    }
+
+    @Test
+    void anEarlierConversionStaysWhileAStoreClaimsItOrTheNewOneFails() throws IOException {
+        Path folder = folder(SmallCheckpoint.files(1));
+        Path weights = folder.resolve("model-00002-of-00002.safetensors");
+        Files.setLastModifiedTime(weights, FileTime.fromMillis(0));
+        Path kept = resolve(folder.toString()).toRealPath();
+        Path list = Files.writeString(
+                directory.resolve("files.json"),
+                JsonMapper.shared().writeValueAsString(List.of(Map.of("paths", List.of(kept.toString())))));
+        new OwnDownloads(environment).addUser(list);
+
+        folder(SmallCheckpoint.files(2));
+        Path second = resolve(folder.toString());
+        assertTrue(Files.exists(kept));
+
+        Files.write(weights, Arrays.copyOf(Files.readAllBytes(weights), 5000));
+        assertRefused(folder.toString(), "model-00002-of-00002.safetensors");
+        assertTrue(Files.exists(second));
     }
 
     @Test

@@ -749,7 +749,9 @@ class ShardStoreTest {
         Metainfo large = metainfo("large.gguf", randomBytes(8 * PIECE));
         IOException full = assertThrows(IOException.class, () -> store.begin(large));
         assertTrue(
-                full.getMessage().contains("store.quotaBytes is 852 kB, and 394 kB of that is pinned or in use"),
+                full.getMessage()
+                        .contains(
+                                "store.quotaBytes is 852 kB, and 394 kB of that is pinned, in use or not written by Shoal"),
                 full::getMessage);
         assertEquals(List.of("older.gguf"), removed, "nothing is evicted in vain");
         store.release(used.piecesRoot(), "layers 0-3");
@@ -770,7 +772,9 @@ class ShardStoreTest {
         store.write(first.piecesRoot(), 0, piece(bytes, 0));
         store.hold(second.piecesRoot(), "fetching");
         IOException full = assertThrows(IOException.class, () -> store.begin(second));
-        assertTrue(full.getMessage().contains("656 kB, and 394 kB of that is pinned or in use"), full::getMessage);
+        assertTrue(
+                full.getMessage().contains("656 kB, and 394 kB of that is pinned, in use or not written by Shoal"),
+                full::getMessage);
         store.begin(first, 4 * PIECE); // goes on with a part of it
         store.begin(second);
         assertThrows(IOException.class, () -> store.begin(first));

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -14,6 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -31,7 +33,6 @@ import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.config.DefaultStore;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
@@ -53,11 +54,22 @@ final class ModelDisk {
     private final Path claimsFile;
     private final Path links;
     private final Path downloads;
-    private final Path downloadsOfUp;
+    private final Map<String, String> environment;
     private final Set<Hash256> unrestored = ConcurrentHashMap.newKeySet();
 
-    /** @param paths the real paths of the file or its parts */
-    record Claim(String hash, String name, List<String> paths) implements DiskKeeper.Claim {
+    /**
+     * @param paths the real paths of the file or its parts
+     * @param caches as {@link OwnDownloads#places} gave them, if Shoal wrote the file. A later start may have other variables
+     */
+    record Claim(
+            String hash,
+            String name,
+            List<String> paths,
+            @Nullable Map<String, String> caches) implements DiskKeeper.Claim {
+        Claim named(String other) {
+            return new Claim(hash, other, paths, caches);
+        }
+
         @Override
         public Hash256 root() {
             return Hash256.parse(hash);
@@ -72,12 +84,12 @@ final class ModelDisk {
         this.store = store;
         this.bus = bus;
         this.book = book;
-        cache = new OwnDownloads(environment);
+        this.environment = environment;
         claimsFile = book.folder().resolve("files.json").toAbsolutePath();
         claims = new Notes<>(claimsFile, Claim[].class);
         links = Files.createDirectories(book.pulledLinks());
         downloads = Files.createDirectories(book.folder().resolve("downloads")).toRealPath();
-        downloadsOfUp = DefaultStore.of(environment).root().resolve("web");
+        cache = new OwnDownloads(environment, downloads);
     }
 
     /** The folder for what is downloaded past the hub's cache. */
@@ -102,9 +114,9 @@ final class ModelDisk {
     synchronized void claim(Hash256 root, String name) {
         List<Claim> earlier = claimsOf(root);
         if (earlier.isEmpty()) {
-            put(new Claim(root.toHex(), name, List.of()));
+            put(new Claim(root.toHex(), name, List.of(), null));
         }
-        earlier.forEach(claim -> put(new Claim(claim.hash, name, claim.paths)));
+        earlier.forEach(claim -> put(claim.named(name)));
     }
 
     private void put(Claim claim) {
@@ -169,8 +181,16 @@ final class ModelDisk {
                 : new JoinedFile(
                                 store, hashed.stream().map(Metainfo::piecesRoot).toList())
                         .metainfo(file, progress);
-        put(new Claim(whole.piecesRoot().toHex(), name, paths));
-        if (cache.isOwn(Path.of(paths.getFirst()))) {
+        Map<String, String> caches = claims().stream()
+                .filter(earlier -> earlier.paths.equals(paths))
+                .flatMap(earlier -> Stream.ofNullable(earlier.caches))
+                .findFirst()
+                .orElse(null);
+        if (caches == null && cache.isOwn(Path.of(paths.getFirst()))) {
+            caches = cache.places();
+        }
+        put(new Claim(whole.piecesRoot().toHex(), name, paths, caches));
+        if (caches != null) {
             cache.addUser(claimsFile);
         }
         bus.tell(
@@ -234,8 +254,9 @@ final class ModelDisk {
         } else if (paths.isEmpty()) {
             linked = stored.map(StoredFile::heldBytes).orElse(0L);
         }
+        Set<Path> own = written(claimsOf(root));
         for (Path path : paths) {
-            if (isWritten(path)) {
+            if (own.contains(path)) {
                 written += path.toFile().length();
             } else {
                 linked += path.toFile().length();
@@ -275,26 +296,17 @@ final class ModelDisk {
         return files.stream().mapToLong(file -> file.toFile().length()).sum();
     }
 
-    private boolean isWritten(Path file) throws IOException {
-        return isDownload(file) || cache.isOwn(file);
-    }
-
-    private boolean isDownload(Path file) throws IOException {
-        return file.startsWith(downloads)
-                || Files.isDirectory(downloadsOfUp)
-                        && file.startsWith(downloadsOfUp.toRealPath())
-                        && String.valueOf(downloadsOfUp
-                                        .toRealPath()
-                                        .relativize(file)
-                                        .getParent())
-                                .matches("\\p{XDigit}{16}");
+    private OwnDownloads cacheOf(Claim claim) {
+        var then = new HashMap<>(environment);
+        then.putAll(Objects.requireNonNullElse(claim.caches, Map.of()));
+        return new OwnDownloads(then, downloads);
     }
 
     private Set<Path> sources(List<Claim> some) throws IOException {
         var sources = new HashSet<Path>();
         for (Claim claim : some) {
             for (Path file : claim.files()) {
-                sources.addAll(cache.sourcesOf(file));
+                sources.addAll(cacheOf(claim).sourcesOf(file));
             }
         }
         return sources;
@@ -304,7 +316,7 @@ final class ModelDisk {
         Set<Path> written = sources(some);
         for (Claim claim : some) {
             for (Path file : claim.files()) {
-                if (isWritten(file)) {
+                if (cacheOf(claim).isOwn(file)) {
                     written.add(file);
                 }
             }
@@ -316,7 +328,7 @@ final class ModelDisk {
     synchronized void freeSources(Hash256 root) throws IOException {
         for (Claim claim : claimsOf(root)) {
             for (Path file : claim.files()) {
-                cache.deleteSources(file);
+                cacheOf(claim).deleteSources(file);
             }
         }
     }
@@ -324,7 +336,7 @@ final class ModelDisk {
     /** Stops serving a file, and deletes what Shoal wrote of it. */
     synchronized void free(Claim claim) throws IOException {
         if (store.isPinned(claim.root())) {
-            forget(claim);
+            put(claim.named("")); // No list will speak of it again, and other stores still see the claim.
             return;
         }
         List<Claim> others =
@@ -337,7 +349,7 @@ final class ModelDisk {
         if (!store.isUsersOwn(claim.root())) {
             store.remove(claim.root());
         }
-        delete(written(List.of(claim)), others);
+        cacheOf(claim).delete(written(List.of(claim)), claimsFile, written(others));
         store.sweep();
         forget(claim);
     }
@@ -348,23 +360,7 @@ final class ModelDisk {
 
     /** Deletes what an abandoned pull wrote, unless a model has it. */
     synchronized void discard(List<Path> files) throws IOException {
-        delete(files, claims());
-    }
-
-    private void delete(Collection<Path> files, List<Claim> staying) throws IOException {
-        Set<Path> needed = written(staying);
-        for (Path other : cache.otherUsers(claimsFile)) {
-            needed.addAll(written(new Notes<>(other, Claim[].class).all()));
-        }
-        for (Path file : files) {
-            if (Files.exists(file) && !needed.contains(file.toRealPath())) {
-                if (isDownload(file.toRealPath())) {
-                    BusyFiles.delete(file);
-                } else {
-                    cache.delete(file.toRealPath());
-                }
-            }
-        }
+        cache.delete(files, claimsFile, written(claims()));
     }
 
     private List<Path> linksTo(List<Path> files) throws IOException {

@@ -109,7 +109,7 @@ public record SwarmChange(Path store) {
                     hasMoved |= withdraw(claim, files);
                 }
                 // A model of the same name in the new swarm says nothing about this file.
-                claims.replace(claim::equals, new ModelDisk.Claim(claim.hash(), "", claim.paths()));
+                claims.replace(claim::equals, claim.named(""));
             }
         }
         return hasMoved;

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.files;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -76,13 +77,14 @@ public final class RmCommand implements Callable<Integer> {
             }
             StoreCatalog.Item item = catalog.find(file);
             catalog.remove(item);
+            boolean stays = Files.exists(item.path());
             Metainfo metainfo = item.metainfo();
             tell(
                     metainfo.name(),
                     "info_hash",
                     metainfo.infoHash().toHex(),
-                    item.elsewhere() ? 0 : item.heldBytes(),
-                    item.elsewhere() ? item.path() : null);
+                    stays ? 0 : item.heldBytes(),
+                    stays ? item.path() : null);
         }
         return CommandLine.ExitCode.OK;
     }
