@@ -3,7 +3,10 @@ package shoal.verticles.launcher;
 import io.vertx.core.Deployable;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
@@ -53,6 +56,11 @@ sealed interface Parts {
 
     default String name() {
         return "";
+    }
+
+    /** Accepts the names of the files that {@code torrent.public} publishes; null for all. */
+    default @Nullable Predicate<String> published() {
+        return null;
     }
 
     /** Those that start as soon as QUIC is open. */
@@ -111,6 +119,16 @@ sealed interface Parts {
         @Override
         public String name() {
             return book.name();
+        }
+
+        /** Who allows the public for one link has not meant the models that anybody in the swarm pulls later. */
+        @Override
+        public Predicate<String> published() {
+            return name -> book.roster().charter().models().stream()
+                    .anyMatch(model -> SplitSet.fileNames(model).contains(name)
+                            || model.equals(name)
+                            || model.equals(SplitSet.joinedName(name))
+                            || ProjectorNames.forModel(model).equals(name));
         }
 
         @Override

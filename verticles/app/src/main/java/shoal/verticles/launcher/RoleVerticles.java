@@ -142,6 +142,7 @@ record RoleVerticles(
         }
         if (!links.isEmpty() || profile.torrent().isPublic() || tracker != null) {
             all.add(new TorrentVerticle(files, bus, profile, tracker == null ? List.of() : tracker.forSeeder())
+                    .publishingOnly(parts.published())
                     .generatingWith(new SwarmGenerator(quic, bus, profile)));
         }
         if (!links.isEmpty() && role != Role.COORDINATOR) {
@@ -157,7 +158,8 @@ record RoleVerticles(
     }
 
     /** The HTTP server of a coordinator, or of a machine that may ask; it starts last. */
-    @Nullable ApiVerticle api(OwnCoordinators own) {
+    @Nullable
+    ApiVerticle api(OwnCoordinators own) {
         return !parts.servesApi() || !profile.api().enabled()
                 ? null
                 : new ApiVerticle(quic, bus, profile, apiKey())

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -60,6 +61,7 @@ public final class TorrentVerticle extends VerticleBase {
     @SuppressWarnings("NullAway.Init")
     private HeldFiles files;
 
+    private @Nullable Predicate<String> published;
     private @Nullable TabGenerator generator;
     private volatile int port;
     private volatile long sentBytes;
@@ -85,6 +87,12 @@ public final class TorrentVerticle extends VerticleBase {
         this.profile = profile;
         this.ownTrackers = List.copyOf(ownTrackers);
         profile.torrent().trackerAddresses(); // A wrong address is refused before anything starts.
+    }
+
+    /** With {@code torrent.public} it then seeds only the files whose names are accepted, or all for null. Call it before the verticle is deployed. */
+    public TorrentVerticle publishingOnly(@Nullable Predicate<String> names) {
+        published = names;
+        return this;
     }
 
     /** Lets it generate for tabs, if the profile has webrtc.generate. Call it before the verticle is deployed. */
@@ -215,7 +223,10 @@ public final class TorrentVerticle extends VerticleBase {
 
     private void seedFromNowOn(List<StoredFile> stored) {
         LOG.info(
-                "[TORRENT] Torrent clients and tabs can fetch every whole file of this process, on port {}. {}",
+                "[TORRENT] Torrent clients and tabs can fetch {}, on port {}. {}",
+                published != null && network.isPublic()
+                        ? "the models that shoal up has named"
+                        : "every whole file of this process",
                 port,
                 network.isPublic()
                         ? "Trackers" + (profile.torrent().dht() ? ", the Mainline DHT" : "")
@@ -239,7 +250,10 @@ public final class TorrentVerticle extends VerticleBase {
         return seeded.computeIfAbsent(
                 infoHash,
                 _ -> vertx.executeBlocking(
-                                () -> store.find(new InfoHash(infoHash)).filter(StoredFile::isWhole), false)
+                                () -> store.find(new InfoHash(infoHash))
+                                        .filter(StoredFile::isWhole)
+                                        .filter(this::isPublished),
+                                false)
                         .compose(found -> found.isEmpty() // A split set that is seeded as one file is not in the
                                 // store; its parts are.
                                 ? Future.succeededFuture(List.<TorrentSwarm>of())
@@ -249,6 +263,12 @@ public final class TorrentVerticle extends VerticleBase {
                                                 .toList()))
                         .onFailure(failure -> LOG.warn(
                                 "[TORRENT] A file is not offered to torrent clients: {}", failure.getMessage())));
+    }
+
+    private boolean isPublished(StoredFile file) {
+        return published == null
+                || !network.isPublic()
+                || published.test(file.metainfo().name());
     }
 
     private TorrentSwarm seed(TorrentLink link, StoredFile file) {
@@ -270,6 +290,11 @@ public final class TorrentVerticle extends VerticleBase {
                                 .orElseThrow(() -> new IOException(
                                         "no whole file with the hash " + hash.toShortHex() + " is here")),
                         false)
+                .compose(
+                        file -> isPublished(file)
+                                ? Future.succeededFuture(file)
+                                : Future.<StoredFile>failedFuture(
+                                        "this machine has torrent.public, so it offers only the models that shoal up has named"))
                 .compose(file -> (seeds() ? seed(file.metainfo().infoHash().hash()) : Future.succeededFuture())
                         .compose(_ -> vertx.executeBlocking(
                                 () -> store.torrents().variants(file).hybrid(), false)))

@@ -29,6 +29,9 @@ import shoal.verticles.web.WebClient;
 
 /** What one process has of files and torrents, on loopback and without the DHT. */
 public final class TorrentNode implements AutoCloseable {
+    /** A file that is not meant for the public. */
+    public static final String UNNAMED = "pulled.bin";
+
     public final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(2));
     public final CommandBus bus = CommandBus.install(vertx);
     public final ShardStore store;
@@ -59,7 +62,7 @@ public final class TorrentNode implements AutoCloseable {
         await(vertx.deployVerticle(new PieceServerVerticle(endpoint, store, bus, profile, seeded)));
         await(vertx.deployVerticle(new PieceFetcherVerticle(
                 endpoint, store, bus, profile, origins, new WebClient(Map.of(), new HubToken(Map.of())), List::of)));
-        torrents = new TorrentVerticle(store, bus, profile, List.of());
+        torrents = new TorrentVerticle(store, bus, profile, List.of()).publishingOnly(name -> !name.equals(UNNAMED));
         await(vertx.deployVerticle(torrents));
     }
 

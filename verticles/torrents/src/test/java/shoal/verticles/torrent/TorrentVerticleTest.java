@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -252,6 +253,27 @@ class TorrentVerticleTest {
         log.awaitLine(".*dropped Scripted at " + liar.address() + ": " + words);
         taker.open(bare(torrents.v1(), client(torrents.v1()).address()));
         assertArrived(await(taker.begin(await(first).getFirst())));
+    }
+
+    @Test
+    void aPublicMachineSeedsOnlyWhatItWasToldToPublish() throws IOException {
+        Path pulled = Files.write(directory.resolve(TorrentNode.UNNAMED), random(100_000));
+        Metainfo unnamed = new FileHasher(BlockHasher.plain()).hash(pulled);
+        TorrentNode seeder = closing(
+                new TorrentNode(directory.resolve("seeder"), List.of(pulled, file), List.of(), "torrent.public=true"));
+        await(seeder.bus.ask(Addresses.LINK_OF, metainfo.piecesRoot()));
+        TorrentLink link = KnownTorrents.Variants.of(unnamed, FileHasher.sha1s(pulled, unnamed.pieces()))
+                .hybrid();
+
+        assertTrue(failure(() -> await(seeder.bus.ask(Addresses.LINK_OF, unnamed.piecesRoot())))
+                .contains("only the models"));
+        try (var caller = new Socket(InetAddress.getLoopbackAddress(), seeder.torrents.port())) {
+            caller.getOutputStream()
+                    .write("\023BitTorrent protocol\0\0\0\0\0\0\0\0".getBytes(StandardCharsets.ISO_8859_1));
+            caller.getOutputStream().write(HexFormat.of().parseHex(String.valueOf(link.v1Hash()) + "2d".repeat(20)));
+            assertEquals(-1, caller.getInputStream().read());
+        }
+        assertArrived(node().fetch(bare(torrents.hybrid(), seeder.torrentAddress())));
     }
 
     @Test
