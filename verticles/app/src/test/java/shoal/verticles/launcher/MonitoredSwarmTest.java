@@ -8,6 +8,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.Hash256;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.trace.Collector;
@@ -89,7 +91,10 @@ class MonitoredSwarmTest {
         Map<String, String> whole = named("text_completion stories.gguf", spans).attributes();
         String promptTokens = answer.at("/usage/prompt_tokens").asString();
         assertEquals(swarm.id("coordinator").toHex(), whole.get("service.instance.id"));
-        assertEquals(answer.path("id").asString(), whole.get("gen_ai.response.id"));
+        assertEquals(
+                Hash256.sha256(answer.path("id").asString().getBytes(StandardCharsets.UTF_8))
+                        .toHex(),
+                whole.get("gen_ai.response.id"));
         assertEquals(promptTokens, whole.get("gen_ai.usage.input_tokens"));
         assertEquals(String.valueOf(TOKENS), whole.get("gen_ai.usage.output_tokens"));
         assertEquals("length", whole.get("gen_ai.response.finish_reasons"));

@@ -1,8 +1,10 @@
 package shoal.verticles.coordinator.requests;
 
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
 import shoal.codec.serving.Engine;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
@@ -74,7 +76,11 @@ final class GenerationTrace {
                 .set("gen_ai.response.model", model)
                 .set("gen_ai.usage.input_tokens", request.prompt().size());
         if (origin.responseId() != null) {
-            whole.set("gen_ai.response.id", origin.responseId());
+            // To know the id itself is the right to read the stored conversation, and to resume its stream.
+            whole.set(
+                    "gen_ai.response.id",
+                    Hash256.sha256(origin.responseId().getBytes(StandardCharsets.UTF_8))
+                            .toHex());
         }
         return new GenerationTrace(whole, driver, stages);
     }
