@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { inspect, repository } from "./inspect.js";
-import { invite, pageAddress, shoal } from "./swarm.js";
+import { invite, ownPage, pageAddress, shoal } from "./swarm.js";
 
 const [browserPath, seeingModel] = process.argv.slice(2);
 const stories = readFileSync(`${repository}/verticles/src/main/resources/models/stories-q8_0.gguf`);
@@ -74,10 +74,13 @@ test("a swarm without a model is no problem, and suggests some", async () => {
   assert.equal(await field.inputValue(), "smollm2:1.7b");
 });
 
-test("without a key, only a local user gets an invitation", async () => {
-  assert.equal(await invite(address, {}), 200);
-  const marks = { Origin: origin, Host: "other.test", "X-Forwarded-For": "192.0.2.1", "Shoal-Door": "a member" };
-  for (const [name, value] of Object.entries(marks)) assert.equal(await invite(address, { [name]: value }), 403, name);
+test("only the machine's user gets an invitation, and not another account on loopback", async () => {
+  const proof = { "X-Shoal-Local": (await ownPage()).replace(/.*#own=/, "") };
+  assert.equal(await invite(address, proof), 200);
+  assert.equal(await invite(address, {}), 403);
+  assert.equal(await invite(address, { "X-Shoal-Local": "a guess" }), 403);
+  assert.equal(await invite(address, { ...proof, Origin: origin }), 403);
+  assert.equal(await invite(address, { ...proof, "Shoal-Door": "a member" }), 403);
 });
 
 test("a pull tells why it fails, or its progress, also after a reload", async () => {

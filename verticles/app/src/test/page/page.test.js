@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { inspect, repository } from "./inspect.js";
-import { invite, pageAddress, shoal } from "./swarm.js";
+import { invite, ownPage, pageAddress, shoal } from "./swarm.js";
 
 const KEY = "a key that the page must know";
 const END_OF_TURN = 2;
@@ -99,7 +99,10 @@ test("the page and its feed ask for the key", async () => {
 
 test("the remedy of a problem works, and pieces show by source", async () => {
   await page.locator("#problem", { hasText: "Let another machine join (shoal invite)" }).waitFor();
+  await page.getByText("shoal invite --page").waitFor();
+  await page.goto(await ownPage());
   await button("Invite a machine").click();
+  assert.ok(!page.url().includes("own="));
   await button("Make the invitation").click();
   const code = (await page.locator("#invitation code").innerText()).replace("shoal join ", "");
   // PageIT scans this picture, and compares it with the code.
@@ -131,6 +134,7 @@ test("the remedy of a problem works, and pieces show by source", async () => {
 test("no invitation is made for another origin or by a member, and no tab is asked to join without a tracker", async () => {
   assert.equal(await invite(address, { "X-Api-Key": KEY, Origin: `http://localhost:${otherPort}` }), 403);
   assert.equal(await invite(address, {}), 401);
+  assert.equal(await invite(address, { "X-Api-Key": KEY }), 403);
   assert.equal(await invite(await memberAddress, {}), 403);
   assert.ok(await page.locator("#tab").isHidden());
 });

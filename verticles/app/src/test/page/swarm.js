@@ -29,6 +29,9 @@ async function printed(command, pattern) {
 /** @param {ReturnType<typeof shoal>} machine */
 export const pageAddress = (machine) => printed(machine, /http:\S+/);
 
+/** The address under which the page of the running machine may invite. */
+export const ownPage = () => printed(shoal("invite", "--page"), /http:\S+/);
+
 /** @param {ReturnType<typeof shoal>} command */
 export const invitation = (command) => printed(command, /sh1-[-\w]+/);
 

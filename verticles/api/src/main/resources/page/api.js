@@ -22,6 +22,23 @@ export const reasonOf = (failure) =>
 /** @type {Set<string>} */
 const unknownRoutes = new Set();
 let key = load("key", "sessionStorage") ?? "";
+const proof = takeProof();
+
+/** The address that `shoal invite --page` prints shows that this tab is the machine's user's. It leaves the address bar at once. */
+function takeProof() {
+  const given = location.hash.match(/^#own=(\w+)$/)?.[1];
+  if (!given) return load("proof", "sessionStorage");
+  history.replaceState(null, "", location.pathname);
+  save("proof", given, "sessionStorage");
+  return given;
+}
+
+// Pasted into an open tab, that address changes only the fragment, which loads nothing.
+addEventListener("hashchange", ({ newURL }) => {
+  if (!newURL.includes("#own=")) return;
+  history.replaceState(null, "", newURL);
+  location.reload();
+});
 
 async function askForKey() {
   const dialog = byId("key-dialog", HTMLDialogElement);
@@ -44,7 +61,11 @@ export async function ask(path, signal, body, method = body ? "POST" : "GET") {
   const sent = key;
   const response = await fetch(path, {
     method,
-    headers: { "Content-Type": "application/json", ...(key && { Authorization: `Bearer ${key}` }) },
+    headers: {
+      "Content-Type": "application/json",
+      ...(key && { Authorization: `Bearer ${key}` }),
+      ...(proof && { "X-Shoal-Local": proof }),
+    },
     body: JSON.stringify(body),
     signal,
   });

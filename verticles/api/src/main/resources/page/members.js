@@ -5,7 +5,8 @@ import { byId, copyButton, element, update } from "./dom.js";
 import { dotted } from "./format.js";
 
 /**
- * @typedef {{machine: string, may_invite: boolean, members: {name: string, role: string, online: boolean}[]}} Roster
+ * @typedef {{name: string, role: string, online: boolean}} Member
+ * @typedef {{machine: string, may_invite: boolean, invites_here: boolean, members: Member[]}} Roster
  * @typedef {{code: string, qr: string[], local_only: boolean}} Invitation
  */
 
@@ -41,7 +42,8 @@ function show(roster) {
   byId("roster", HTMLElement).hidden = !roster;
   if (!roster) return;
   invite.hidden = !roster.may_invite;
-  byId("invite-elsewhere", HTMLElement).hidden = roster.may_invite;
+  byId("invite-elsewhere", HTMLElement).hidden = roster.invites_here;
+  byId("invite-unproven", HTMLElement).hidden = roster.may_invite || !roster.invites_here;
   update(
     byId("members", HTMLElement),
     roster.members.map(({ name, role, online }) =>

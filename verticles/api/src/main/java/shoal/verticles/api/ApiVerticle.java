@@ -1,21 +1,17 @@
 package shoal.verticles.api;
 
 import io.vertx.core.Future;
-import io.vertx.core.Handler;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.ext.web.Route;
 import io.vertx.ext.web.Router;
-import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.BodyHandler;
 import java.net.URI;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,13 +19,13 @@ import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.Access;
-import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Failures;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.RequestSpans;
+import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.ModelRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
@@ -111,7 +107,9 @@ public final class ApiVerticle extends VerticleBase {
     public Future<?> start() {
         var metrics = new ApiMetrics();
         var own = new OwnCoordinator(bus, metrics);
-        var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, metrics);
+        var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, metrics)
+                .privateWhen(
+                        () -> !coordinating.get().coordinator().privateNodes().isEmpty());
         return vertx.createHttpServer(
                         new HttpServerOptions().setHost(settings.host()).setPort(settings.port()))
                 .requestHandler(routes(inner, own, metrics))
@@ -148,9 +146,11 @@ public final class ApiVerticle extends VerticleBase {
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin);
+        var rights = new RouteRights(access, settings);
+        rights.guard(router);
+        int guards = router.getRoutes().size();
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
         new PageFiles(peerRoute.sources()).mount(router);
-        router.route().handler(access::checkKey);
         var traced = new HashSet<String>();
         if (tracer.isOn()) {
             router.post().handler(new RequestSpans(tracer, traced));
@@ -165,42 +165,22 @@ public final class ApiVerticle extends VerticleBase {
         new LlamaCppRoutes(models, generator, coordinating.get().coordinator().sequences()).mount(router);
         new EmbeddingRoutes(models, bodies, metrics).mount(router);
         new ExpertPredictorRoutes(models).mount(router);
-        new ModelRoutes(bus, bodies, settings, isMachine).mount(router);
+        new ModelRoutes(bus, bodies, rights, isMachine).mount(router);
         CatalogueRoute.mount(router);
 
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
         peerRoute.mount(router, pictures);
-        new MemberRoutes(bus, bodies, profile, isMachine).mount(router);
-        exactRoutes(router).forEach(route -> traced.add(route.getPath()));
-        router.route().handler(unknown(router));
+        new MemberRoutes(bus, bodies, rights, profile, isMachine).mount(router);
+        mounted = router.getRoutes().subList(guards, router.getRoutes().size());
+        mounted.stream()
+                .filter(route -> route.getPath() != null && route.isExactPath())
+                .forEach(route -> traced.add(route.getPath()));
+        router.route().handler(request -> request.fail(RouteRights.unknown(request.request())));
 
         router.route("/v1/messages*").failureHandler(new Failures(AnthropicRoutes::error, metrics));
         router.route("/api/*").failureHandler(new Failures(OllamaRoutes::error, metrics));
         router.route().failureHandler(new Failures(ErrorForm.OPENAI, metrics));
-        mounted = router.getRoutes();
         return router;
-    }
-
-    private static Stream<Route> exactRoutes(Router router) {
-        return router.getRoutes().stream().filter(route -> route.getPath() != null && route.isExactPath());
-    }
-
-    /** Lists the routes, since the usual cause is a base URL with one {@code /v1} too many or too few. */
-    private static Handler<RoutingContext> unknown(Router router) {
-        String known = exactRoutes(router)
-                .map(route -> Stream.of(HttpMethod.POST, HttpMethod.DELETE)
-                                .filter(route.methods()::contains)
-                                .findFirst()
-                                .orElse(HttpMethod.GET)
-                        + " " + route.getPath())
-                .collect(Collectors.joining(", "));
-        return request -> {
-            throw ApiException.of(
-                    404,
-                    "unknown_url",
-                    "there is no " + request.request().method() + " "
-                            + request.request().path() + "; there are " + known);
-        };
     }
 }

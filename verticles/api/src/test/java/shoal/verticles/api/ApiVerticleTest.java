@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -18,10 +20,12 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -35,12 +39,18 @@ import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
+import shoal.verticles.api.http.Access;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.ErrorForm;
+import shoal.verticles.api.http.Failures;
+import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalProof;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -52,6 +62,7 @@ final class ApiVerticleTest {
     private final Vertx vertx = Vertx.vertx();
     private final HttpClient http = HttpClient.newHttpClient();
     private QuicEndpoint endpoint;
+    private ApiVerticle api;
     private String url;
     private final CommandBus bus = CommandBus.install(vertx);
     private final CompletableFuture<Addresses.Topic<Local.GenerationNews>> started = new CompletableFuture<>();
@@ -77,7 +88,7 @@ final class ApiVerticleTest {
             return Future.succeededFuture(
                     new Local.GenerationAccepted("m", new Local.Tokenized(List.of(1), _ -> new byte[0])));
         });
-        var api = new ApiVerticle(endpoint, bus, profile, null, Duration.ofMillis(5));
+        api = new ApiVerticle(endpoint, bus, profile, null, Duration.ofMillis(5));
         await(vertx.deployVerticle(api));
         url = api.baseUrl() + "/completions";
     }
@@ -127,6 +138,59 @@ final class ApiVerticleTest {
                 .map(Map.Entry::getKey)
                 .map(Thread::getName)
                 .toList();
+    }
+
+    @Test
+    void eachRouteHasItsRowOfRights() {
+        List<String> rows = Stream.of(RouteRights.Caller.values())
+                .flatMap(caller -> RouteRights.routesOf(caller).stream())
+                .toList();
+        List<String> routes = api.mounted().stream()
+                .filter(route -> route.methods() != null && route.getPath() != null && route.isExactPath())
+                .flatMap(route -> route.methods().stream().map(method -> method + " " + route.getPath()))
+                .filter(route -> !route.equals("GET /v1/models/:id"))
+                .toList();
+        assertEquals(Set.copyOf(rows.stream().filter(row -> !row.endsWith("*")).toList()), Set.copyOf(routes));
+    }
+
+    @Test
+    void aRouteWithoutARowAnswersNobody() throws Exception {
+        Profile.Api settings = new ProfileReader().read().api();
+        Router router = Router.router(vertx);
+        new RouteRights(new Access(settings, null), settings).guard(router);
+        router.get("/v1/shoal/forgotten").handler(RoutingContext::end);
+        router.route().failureHandler(new Failures(ErrorForm.OPENAI, new ApiMetrics()));
+        int port = await(vertx.createHttpServer().requestHandler(router).listen(0, "127.0.0.1"))
+                .actualPort();
+        var request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/v1/shoal/forgotten"));
+        assertEquals(
+                404,
+                http.send(request.build(), HttpResponse.BodyHandlers.discarding())
+                        .statusCode());
+    }
+
+    /** A role has no members, so 404 is what a caller gets who has passed the guard. */
+    @ParameterizedTest
+    @CsvSource({
+        "/v1/shoal/invitations",
+        "/v1/shoal/invitations/",
+        "/v1/models/../shoal/invitations",
+        "//v1/shoal/%69nvitations"
+    })
+    void anotherAccountOnLoopbackCannotInvite(String path) throws Exception {
+        for (String proof :
+                List.of("none", LocalProof.value(), LocalProof.ownPage("").replace("/#own=", ""))) {
+            HttpResponse<String> answer = http.send(
+                    HttpRequest.newBuilder(URI.create(url.replace("/v1/completions", path)))
+                            .header("Content-Type", "application/json")
+                            .header(LocalProof.HEADER, proof)
+                            .POST(HttpRequest.BodyPublishers.ofString("{\"role\":\"standby\"}"))
+                            .build(),
+                    HttpResponse.BodyHandlers.ofString());
+            assertTrue(
+                    answer.body().contains(proof.equals("none") ? "shoal invite --page" : "has no members"),
+                    answer::body);
+        }
     }
 
     @Test

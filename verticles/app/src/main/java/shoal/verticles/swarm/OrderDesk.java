@@ -20,6 +20,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.identity.LocalProof;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.MembershipVerticle;
@@ -70,7 +71,9 @@ final class OrderDesk extends VerticleBase {
             case "capacities" -> new CapacitySurvey(node, book).all(order.path("types"));
             case "members" -> view.members().map(json -> json.put("may_invite", book.isAdministrator()));
             case "page" ->
-                Future.succeededFuture(answer.put("page", view.page()).put("key_file", keyFile()));
+                Future.succeededFuture(answer.put("page", view.page())
+                        .put("own_page", view.page() instanceof String page ? LocalProof.ownPage(page) : null)
+                        .put("key_file", keyFile()));
             case "started" -> Future.fromCompletionStage(started, context).map(answer);
             case "header" -> header(order.path("model").asString("")).map(path -> answer.put("path", path));
             case "invite" -> vertx.executeBlocking(() -> invite(order, answer));

@@ -2,16 +2,29 @@ package shoal.verticles.identity;
 
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
-/** Shows a machine's HTTP API that a request comes from the user who runs it. Both methods block. */
+/** Shows a machine's HTTP API that a request comes from the user who runs it. The methods may block the first time. */
 public final class LocalProof {
     public static final String HEADER = "X-Shoal-Local";
 
     /** No key has this id, so the proof is of no use in a hello. */
     private static final NodeId PURPOSE = new NodeId(Hash256.sha256(HEADER.getBytes(StandardCharsets.US_ASCII)));
+
+    /** A browser keeps this one, so it ends with the process: another account may listen on the page's port afterwards. */
+    private static final class OfPage {
+        static final String VALUE = HexFormat.of().formatHex(random());
+
+        private static byte[] random() {
+            var bytes = new byte[12];
+            new SecureRandom().nextBytes(bytes);
+            return bytes;
+        }
+    }
 
     private LocalProof() {}
 
@@ -21,8 +34,22 @@ public final class LocalProof {
     }
 
     public static boolean isValid(@Nullable String sent) {
+        return matches(value(), sent);
+    }
+
+    /** The address under which the page of this process may invite. A browser sends no fragment to any server. */
+    public static String ownPage(String page) {
+        return page + "/#own=" + OfPage.VALUE;
+    }
+
+    /** It never blocks, since a machine has read its user's secret at its start. */
+    public static boolean isOfUserOrPage(@Nullable String sent) {
         return sent != null
-                && MessageDigest.isEqual(
-                        value().getBytes(StandardCharsets.UTF_8), sent.getBytes(StandardCharsets.UTF_8));
+                && (matches(OfPage.VALUE, sent) || LocalSecret.ofUser().known() != null && isValid(sent));
+    }
+
+    private static boolean matches(String right, @Nullable String sent) {
+        return sent != null
+                && MessageDigest.isEqual(right.getBytes(StandardCharsets.UTF_8), sent.getBytes(StandardCharsets.UTF_8));
     }
 }

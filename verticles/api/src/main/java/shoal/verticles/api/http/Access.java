@@ -85,13 +85,11 @@ public final class Access {
         }
     }
 
-    public void checkKey(RoutingContext request) {
-        HttpServerRequest http = request.request();
+    void requireKey(HttpServerRequest http) {
         Matcher bearer = BEARER.matcher(Objects.requireNonNullElse(http.getHeader("Authorization"), ""));
         if (key != null && !isKey(bearer.matches() ? bearer.group(1) : null) && !isKey(http.getHeader("X-Api-Key"))) {
             throw ApiException.of(401, "invalid_api_key", "send the key of api.keyFile: Authorization: Bearer KEY");
         }
-        request.next();
     }
 
     private boolean isKey(@Nullable String sent) {

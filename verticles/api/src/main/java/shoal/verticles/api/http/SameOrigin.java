@@ -16,7 +16,7 @@ public final class SameOrigin {
     private SameOrigin() {}
 
     /** A browser's own verdict holds behind a proxy that changes Host too, but browsers send it only to loopback and by HTTPS. */
-    public static boolean holds(HttpServerRequest http, Profile.Api api) {
+    static boolean holds(HttpServerRequest http, Profile.Api api) {
         String site = http.getHeader("Sec-Fetch-Site");
         String origin = http.getHeader("Origin");
         var authority = http.authority();

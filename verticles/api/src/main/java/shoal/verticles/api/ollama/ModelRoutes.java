@@ -10,11 +10,10 @@ import shoal.codec.command.CommandException;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.SameOrigin;
+import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.ModelOrder;
-import shoal.verticles.config.Profile;
 import shoal.verticles.identity.LocalProof;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -23,7 +22,7 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * @param isMachine false in a role's process, which has no such list
  */
-public record ModelRoutes(CommandBus bus, JsonBodies bodies, Profile.Api api, boolean isMachine) {
+public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights, boolean isMachine) {
     public void mount(Router router) {
         router.post("/api/pull").handler(changing(this::pull));
         router.post("/api/create").handler(changing(this::create));
@@ -40,7 +39,7 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, Profile.Api api, bo
             throw ApiException.notFound(Modelfile.NO_FILES);
         });
         router.get("/v1/shoal/models")
-                .handler(request -> ask(Addresses.LIST_MODELS, SameOrigin.holds(request.request(), api))
+                .handler(request -> ask(Addresses.LIST_MODELS, rights.is(RouteRights.Caller.MANAGER, request.request()))
                         .onFailure(request::fail)
                         .onSuccess(json -> request.response()
                                 .putHeader("Content-Type", "application/json")
@@ -48,17 +47,9 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, Profile.Api api, bo
     }
 
     private Handler<RoutingContext> changing(BiFunction<RoutingContext, ObjectNode, Future<?>> change) {
-        return request -> {
-            if (!SameOrigin.holds(request.request(), api)) {
-                throw ApiException.of(
-                        403,
-                        "origin_not_allowed",
-                        "no page of another origin may change the swarm's models; use Shoal's own page (under a name in api.hosts), or the terminal");
-            }
-            bodies.read(request)
-                    .compose(body -> bodies.checked(request, body).compose(_ -> change.apply(request, body)))
-                    .onFailure(request::fail);
-        };
+        return request -> bodies.read(request)
+                .compose(body -> bodies.checked(request, body).compose(_ -> change.apply(request, body)))
+                .onFailure(request::fail);
     }
 
     private Future<?> pull(RoutingContext request, ObjectNode body) {

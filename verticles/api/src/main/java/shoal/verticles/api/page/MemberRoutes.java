@@ -2,21 +2,17 @@ package shoal.verticles.api.page;
 
 import io.nayuki.qrcodegen.QrCode;
 import io.vertx.core.Future;
-import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.http.HttpVersion;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.http.SameOrigin;
+import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -25,9 +21,8 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Lists a swarm's members, and makes invitations for its administrators. */
-public record MemberRoutes(CommandBus bus, JsonBodies bodies, Profile profile, boolean hasRoster) {
+public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights, Profile profile, boolean hasRoster) {
     private static final Duration VALID = Duration.ofHours(24);
-    private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127(\\.\\d+){3}|\\[?::1]?|(0:){7}1");
 
     /** The light margin that a QR code needs, in modules. */
     private static final int QUIET_ZONE = 4;
@@ -47,7 +42,11 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, Profile profile, b
 
     private Future<ObjectNode> members(RoutingContext request) {
         return give(Replies.object().put("order", "members"))
-                .map(json -> isOwnUser(request) ? json : json.put("may_invite", false));
+                .map(json -> json.put("invites_here", json.path("may_invite").asBoolean())
+                        .put(
+                                "may_invite",
+                                json.path("may_invite").asBoolean()
+                                        && rights.is(RouteRights.Caller.OWN_USER, request.request())));
     }
 
     private Future<ObjectNode> invite(RoutingContext request) {
@@ -57,7 +56,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, Profile profile, b
                         throw ApiException.of(
                                 403,
                                 "permission_error",
-                                "only the owner's machine or an administrator invites: open its own page on localhost or with its key, or run shoal invite there");
+                                "only the owner's machine or an administrator invites: run shoal invite there");
                     }
                     return bodies.read(request);
                 })
@@ -75,27 +74,6 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, Profile profile, b
                 .put("may_coordinate", role.equals("standby"))
                 .put("seconds", VALID.toSeconds())
                 .put("uses", 1);
-    }
-
-    /**
-     * Coming from loopback is not enough. So do the requests that members hand on, with this machine's key, and those of a
-     * reverse proxy, and those of a foreign page that points its own host name here.
-     */
-    private boolean isOwnUser(RoutingContext request) {
-        HttpServerRequest http = request.request();
-        var authority = http.authority();
-        if (authority == null || !SameOrigin.holds(http, profile.api())) {
-            return false;
-        }
-        // Where there is a key, no request gets here without it.
-        return profile.api().keyFile() != null
-                || LOOPBACK.matcher(http.remoteAddress().hostAddress()).matches()
-                        && LOOPBACK.matcher(authority.host()).matches()
-                        && http.version() != HttpVersion.HTTP_1_0 // nginx forwards so, and by default adds no header.
-                        && Stream.ofNullable(http.getHeader("Referer"))
-                                .allMatch(page -> page.startsWith("http://" + authority + "/"))
-                        && Stream.of("Forwarded", "X-Forwarded-For", "X-Real-IP")
-                                .noneMatch(http.headers()::contains);
     }
 
     /** QR has a denser mode for capitals, and {@code join} takes either case. */

@@ -17,6 +17,7 @@ import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.Routing;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Availability;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -73,7 +74,7 @@ public final class Pictures {
                         }));
     }
 
-    /** Finds a model whose header is known, ready or not. */
+    /** Finds a model whose header is known, ready or not. A private swarm's members get it without the texts of its preset. */
     public Future<ModelCard> describe(RoutingContext request, String name) {
         return find(request, name, _ -> false)
                 .compose(found -> about(request, found.file()).map(swarm -> {
@@ -82,7 +83,14 @@ public final class Pictures {
                         throw ApiException.notReady("the model '" + model.name()
                                 + "' is still starting, or its coordinator does not answer; ask again");
                     }
-                    return model;
+                    return swarm.inventory().isPrivate() && ProxyServer.asksOnly(request.request())
+                            ? new ModelCard(
+                                    model.file(),
+                                    model.ready(),
+                                    model.accepting(),
+                                    model.facts(),
+                                    ModelPreset.named(model.preset().names()))
+                            : model;
                 }));
     }
 

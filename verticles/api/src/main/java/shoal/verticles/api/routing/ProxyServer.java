@@ -16,6 +16,7 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.ErrorCode;
@@ -54,6 +55,7 @@ public final class ProxyServer {
     private final ApiMetrics metrics;
     private final HttpClient client;
     private final String word;
+    private BooleanSupplier isPrivate = () -> false;
 
     /**
      * @param key of the own HTTP server, null for none
@@ -81,12 +83,19 @@ public final class ProxyServer {
         word = HexFormat.of().formatHex(random);
     }
 
+    /** A job's news have the tokens of the system prompt, which a private swarm keeps from its members. Call it before {@link #start}. */
+    public ProxyServer privateWhen(BooleanSupplier given) {
+        isPrivate = given;
+        return this;
+    }
+
     public void start() {
         endpoint.onStream(StreamKind.DOOR, this::serve);
     }
 
     /** Returns the client of a forwarded request, or null for a request that came here directly. */
-    @Nullable String user(HttpServerRequest request) {
+    @Nullable
+    String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;
@@ -112,6 +121,11 @@ public final class ProxyServer {
                 case Frame.DoorAsk _, Frame.DoorMessage _
                 when !stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer()) ->
                     stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
+                case Frame.DoorMessage _
+                when isPrivate.getAsBoolean() && !stream.peer().right().includes(Right.COORDINATE) ->
+                    stream.refuse(
+                            ErrorCode.NOT_ALLOWED,
+                            "a private swarm takes whole requests from its members, and no jobs.");
                 case Frame.DoorMessage _ -> job.take(frame);
                 case Frame.DoorAsk ask -> {
                     if (!isTaken(ask)) {

@@ -20,12 +20,14 @@ import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
@@ -100,12 +102,44 @@ class ProxyServerTest {
         assertEquals(right != Right.COORDINATE, await(marked.future()));
     }
 
-    /** Each method returns the value under its name, or hands it to its handler. */
+    @Test
+    void aPrivateSwarmTakesNoJobFromAMember() {
+        PeerConnection member =
+                answering(PeerConnection.class, Map.of("right", Right.COMPUTE, "isCoordinatorOf", true));
+        var refusals = new ArrayList<Object>();
+        FrameStream stream = answering(
+                FrameStream.class,
+                Map.of(
+                        "peer",
+                        member,
+                        "onFrame",
+                        ProxyMessages.write(new Local.FinishGeneration("")),
+                        "refuse",
+                        refusals));
+        var metrics = new ApiMetrics();
+        new ProxyServer(
+                        vertx,
+                        answering(Peers.class, Map.of("onStream", stream)),
+                        new ProfileReader().read(),
+                        null,
+                        () -> 0,
+                        new OwnCoordinator(CommandBus.install(vertx), metrics),
+                        metrics)
+                .privateWhen(() -> true)
+                .start();
+        assertEquals(List.of(ErrorCode.NOT_ALLOWED), refusals);
+    }
+
+    /** Each method returns the value under its name, or hands it to its handler. A list there gets its first argument. */
     @SuppressWarnings("unchecked")
     private static <T> T answering(Class<T> type, Map<String, Object> values) {
         return type.cast(java.lang.reflect.Proxy.newProxyInstance(
                 type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
                     Object value = values.get(method.getName());
+                    if (value instanceof List<?> calls) {
+                        ((List<Object>) calls).add(arguments[0]);
+                        return null;
+                    }
                     if (value != null
                             && arguments != null
                             && arguments[arguments.length - 1] instanceof Consumer<?> handler) {

@@ -25,7 +25,7 @@ final class InvitationText {
     private static final String ROW = "%-8s  %-19s  %-5s  %-11s  %s";
 
     /** What the start has printed above the invitation. */
-    private static final int START_ROWS = 10;
+    private static final int START_ROWS = 11;
 
     private InvitationText() {}
 
@@ -50,8 +50,9 @@ final class InvitationText {
         System.out.println(text + "shoal join " + code);
     }
 
-    /** The invitation that {@code up} ends its start with. */
-    static void printFirst(String code, Charter charter) {
+    /** The invitation that {@code up} ends its start with. It never goes to the log, and neither does the page's proof. */
+    static void printFirst(String code, Charter charter, String ownPage) {
+        System.out.println("page that can invite  " + ownPage);
         print(
                 code,
                 "24 hours; shoal invite makes more, with a QR code",

@@ -82,6 +82,11 @@ public final class InviteCommand implements Callable<Integer> {
     @Option(names = "--qr", description = "Draw the QR code also where the terminal seems too small for it.")
     private boolean qr;
 
+    @Option(
+            names = "--page",
+            description = "Print an address under which this machine's page can invite. It holds until Shoal ends.")
+    private boolean page;
+
     @Option(names = "--list", description = "List the open invitations, and those by which the members came.")
     private boolean list;
 
@@ -104,7 +109,16 @@ public final class InviteCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        if (list) {
+        if (page) {
+            requireAlone("--page");
+            String address =
+                    store.find().give(Orders.order("page")).path("own_page").asString("");
+            if (address.isEmpty()) {
+                throw new IOException(
+                        "this machine has no page, or runs an earlier Shoal. Use shoal invite without --page.");
+            }
+            System.out.println(json ? JsonMapper.shared().createObjectNode().put("page", address) : address);
+        } else if (list) {
             requireAlone("--list");
             list(store.find().book());
         } else if (withdrawn != null) {

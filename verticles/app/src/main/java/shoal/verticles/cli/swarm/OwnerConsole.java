@@ -21,6 +21,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.identity.LocalProof;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Reach;
@@ -105,7 +106,8 @@ final class OwnerConsole {
                     new Administrator(book)
                             .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
                             .text(),
-                    book.roster().charter());
+                    book.roster().charter(),
+                    LocalProof.ownPage(String.valueOf(machine.page())));
         }
         machine.hasToldItsStart();
         while (true) {

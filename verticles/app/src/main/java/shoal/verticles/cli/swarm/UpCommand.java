@@ -142,7 +142,8 @@ public final class UpCommand implements Callable<Integer> {
             MachineOptions.enter(
                     chosen.store(), SwarmBook.machineKey(chosen.store()).nodeId(), true);
         }
-        @Nullable Charter earlier = before.map(
+        @Nullable
+        Charter earlier = before.map(
                         book -> book.administration().signedRoster().charter())
                 .orElse(null);
         boolean staysPrivate = isPrivate(earlier);
@@ -178,13 +179,15 @@ public final class UpCommand implements Callable<Integer> {
             return ExitCodes.FAILURE;
         }
         if (!withoutInvitation) {
-            JsonNode invitation = new MachineStore(settings.store(), book)
-                    .give(Orders.order("invite")
-                            .put("right", Right.COMPUTE.name())
-                            .put("seconds", InviteCommand.VALID.toSeconds())
-                            .put("uses", InviteCommand.USES));
+            var machine = new MachineStore(settings.store(), book);
+            JsonNode invitation = machine.give(Orders.order("invite")
+                    .put("right", Right.COMPUTE.name())
+                    .put("seconds", InviteCommand.VALID.toSeconds())
+                    .put("uses", InviteCommand.USES));
             InvitationText.printFirst(
-                    invitation.path("code").asString(), book.roster().charter());
+                    invitation.path("code").asString(),
+                    book.roster().charter(),
+                    machine.give(Orders.order("page")).path("own_page").asString(""));
         }
         return CommandLine.ExitCode.OK;
     }
