@@ -328,6 +328,7 @@ class HouseTest {
         may("verticles.swarm", "codec.pipeline");
         List.of("verticles.hub", "verticles.cli.machine", "bench.serving").forEach(user -> may(user, "codec.draft"));
         may("verticles.web", "verticles.disk");
+        may("verticles.cli.machine", "verticles.web");
         may("verticles.launcher", "bridge.vision");
         may("verticles.api.http", "verticles.identity");
         may("verticles.launcher", "verticles.lan");

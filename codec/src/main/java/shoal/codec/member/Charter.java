@@ -96,7 +96,7 @@ public record Charter(
         return new Charter(name, cluster, true, addresses, relays, models, modelBytes, presets, settings);
     }
 
-    Charter withSetting(String key, String json) {
+    public Charter withSetting(String key, String json) {
         var all = new HashMap<>(settings);
         all.put(key, json);
         return new Charter(name, cluster, isPrivate, addresses, relays, models, modelBytes, presets, all);

@@ -19,6 +19,9 @@ public record Demand(
     /** About 70 years, so that a deadline in nanoseconds does not overflow. */
     public static final long FOREVER = 1L << 41;
 
+    /** How long a model stays for which nobody has named a time. */
+    public static final long USUAL_KEEP_MILLIS = 300_000;
+
     public Demand {
         running = Map.copyOf(running);
     }

@@ -7,9 +7,8 @@ import java.util.Map;
 /** When each loaded model was last used, on any machine, and how long it stays after that. */
 final class LastUses {
     /** Ollama's. */
-    private static final long DEFAULT_KEEP_MILLIS = Duration.ofMinutes(5).toMillis();
-
     private final Map<String, Long> usedNanos = new HashMap<>();
+
     private final Map<String, Wish> wishes = new HashMap<>();
 
     /** A keep-alive, and when it was named. */
@@ -41,7 +40,7 @@ final class LastUses {
     long expiryNanos(String file, SwarmReports swarm) {
         long keep = wishes.get(file) instanceof Wish wish
                 ? wish.keepMillis()
-                : swarm.isKept(file) ? Demand.FOREVER : DEFAULT_KEEP_MILLIS;
+                : swarm.isKept(file) ? Demand.FOREVER : Demand.USUAL_KEEP_MILLIS;
         return keep == Demand.FOREVER || swarm.isPinned(file)
                 ? Long.MAX_VALUE
                 : usedNanos(file) + Duration.ofMillis(keep).toNanos();

@@ -141,7 +141,8 @@ public final class ApiVerticle extends VerticleBase {
         var pictures = new Pictures(bus, inner, isMachine);
         var proxy = new ProxyClient(
                 endpoint, pictures, own, metrics, profile.cluster().name());
-        var models = new ModelRouter(bodies, pictures, proxy, own, new OnDemand(bus, isMachine, keepAlive));
+        var models = new ModelRouter(
+                bodies, pictures, proxy, own, new OnDemand(bus, isMachine, keepAlive, settings.keepAliveSeconds()));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);

@@ -166,6 +166,7 @@ public final class Relaunch {
             "status",
             "config",
             "down",
+            "restart",
             "logs",
             "service",
             "pause",

@@ -55,6 +55,7 @@ import shoal.verticles.cli.swarm.RehearseMachineCommand;
 import shoal.verticles.cli.swarm.RehearseRolesCommand;
 import shoal.verticles.cli.swarm.RemoveCommand;
 import shoal.verticles.cli.swarm.RestCommand;
+import shoal.verticles.cli.swarm.RestartCommand;
 import shoal.verticles.cli.swarm.RoleCommand;
 import shoal.verticles.cli.swarm.SearchCommand;
 import shoal.verticles.cli.swarm.ServiceCommand;
@@ -83,6 +84,7 @@ final class ShoalCommand implements Runnable {
                             entry("status", StatusCommand.class),
                             entry("chat", ChatCommand.class),
                             entry("down", DownCommand.class),
+                            entry("restart", RestartCommand.class),
                             entry("logs", LogsCommand.class),
                             entry("config", ConfigCommand.class),
                             entry("service", ServiceCommand.class),

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 /** An agent of macOS (launchd.plist(5)). It is interactive, since launchd would otherwise throttle its processor and disk. */
@@ -20,22 +21,29 @@ final class Launchd extends UserService {
     }
 
     @Override
-    String definition(List<String> command) {
+    String definition(List<String> command, Map<String, String> variables) {
         return String.format(
-                Locale.ROOT, """
+                Locale.ROOT,
+                """
         <?xml version="1.0" encoding="UTF-8"?>
         <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
         <plist version="1.0">
         <dict>
           <key>Label</key><string>%s</string>
           <key>ProgramArguments</key><array>%s</array>
+          <key>EnvironmentVariables</key><dict>%s</dict>
           <key>RunAtLoad</key><true/>
           <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
           <key>ExitTimeOut</key><integer>60</integer>
           <key>ProcessType</key><string>Interactive</string>
         </dict>
         </plist>
-        """, LABEL, command.stream().map(this::quoted).collect(Collectors.joining()));
+        """,
+                LABEL,
+                command.stream().map(this::quoted).collect(Collectors.joining()),
+                variables.entrySet().stream()
+                        .map(each -> "<key>" + xml(each.getKey()) + "</key>" + quoted(each.getValue()))
+                        .collect(Collectors.joining()));
     }
 
     @Override

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A unit of the user's own systemd (systemd.service(5)). Such a unit cannot wait for the network, so Shoal does that itself. */
 final class Systemd extends UserService {
@@ -25,10 +26,11 @@ final class Systemd extends UserService {
     }
 
     @Override
-    String definition(List<String> command) {
+    String definition(List<String> command, Map<String, String> variables) {
         // systemd refuses a program whose own path has a quote or a backslash, so env starts it.
         return String.format(
-                Locale.ROOT, """
+                Locale.ROOT,
+                """
         [Unit]
         Description=Shoal: this machine's share of a language model
         StartLimitIntervalSec=0
@@ -40,7 +42,12 @@ final class Systemd extends UserService {
 
         [Install]
         WantedBy=default.target
-        """, command.stream().map(this::quoted).collect(Collectors.joining(" ")));
+        """,
+                Stream.concat(
+                                variables.entrySet().stream().map(each -> each.getKey() + "=" + each.getValue()),
+                                command.stream())
+                        .map(this::quoted)
+                        .collect(Collectors.joining(" ")));
     }
 
     @Override

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A logon task of Windows. By default a task would stop on battery and after three days, and run below normal priority. */
 final class TaskScheduler extends UserService {
@@ -21,7 +22,7 @@ final class TaskScheduler extends UserService {
     }
 
     @Override
-    String definition(List<String> command) {
+    String definition(List<String> command, Map<String, String> variables) {
         return String.format(
                 Locale.ROOT,
                 """
@@ -44,7 +45,12 @@ final class TaskScheduler extends UserService {
         """,
                 xml(user),
                 quoted(command.getFirst()),
-                command.stream().skip(1).map(this::quoted).collect(Collectors.joining(" ")));
+                Stream.concat(
+                                variables.entrySet().stream()
+                                        .map(each -> "-D" + VARIABLE + each.getKey() + "=" + each.getValue()),
+                                command.stream().skip(1))
+                        .map(this::quoted)
+                        .collect(Collectors.joining(" ")));
     }
 
     /** As CommandLineToArgvW reads it: backslashes are doubled only before a quote. */

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import shoal.verticles.config.Home;
 import shoal.verticles.disk.AtomicFile;
 
@@ -16,6 +17,9 @@ import shoal.verticles.disk.AtomicFile;
  * {@code shoal down} needs none of them.
  */
 public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler {
+    /** A task of Windows can have no variables. Its JVM gets each as a property that begins so, and passes it to its child. */
+    public static final String VARIABLE = "shoal.variable.";
+
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
     static final String REMEDY = ". Without a service, shoal up and shoal join take --background.";
@@ -48,19 +52,27 @@ public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler
 
     /** Whether the service runs the machine of this store. */
     public final boolean isInstalledFor(Path store) throws IOException {
+        return isInstalledFor(store, List.of());
+    }
+
+    /** Whether it does so with these options. */
+    public final boolean isInstalledFor(Path store, List<String> options) throws IOException {
+        String definition = isInstalled() ? new String(Files.readAllBytes(file), charset) : "";
         return isInstalled()
-                && new String(Files.readAllBytes(file), charset)
-                        .contains(quoted(store.toRealPath().toString()));
+                && definition.contains(quoted(store.toRealPath().toString()))
+                && options.stream().map(this::quoted).allMatch(definition::contains);
     }
 
     /**
      * Registers a command and starts it. Nothing is left of a service that the system refuses.
      *
+     * @param variables that the command gets, since a service has none of its user's shell. Other accounts may read them
      * @return a sentence on when the system starts it
      */
-    public final String install(List<String> command) throws IOException, InterruptedException {
+    public final String install(List<String> command, Map<String, String> variables)
+            throws IOException, InterruptedException {
         Files.createDirectories(file.resolveSibling("."));
-        AtomicFile.write(file, ByteBuffer.wrap(definition(command).getBytes(charset)));
+        AtomicFile.write(file, ByteBuffer.wrap(definition(command, variables).getBytes(charset)));
         try {
             return register();
         } catch (IOException refused) {
@@ -79,7 +91,7 @@ public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler
 
     public abstract void start() throws IOException, InterruptedException;
 
-    abstract String definition(List<String> command);
+    abstract String definition(List<String> command, Map<String, String> variables);
 
     /** One word of the command as the definition has it, with its delimiters. */
     abstract String quoted(String word);

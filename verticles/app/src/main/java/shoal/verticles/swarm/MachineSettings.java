@@ -69,6 +69,15 @@ public record MachineSettings(
         profile.store().lookInPaths();
     }
 
+    /** Values that the machine starts with, and that are hardly what their user meant. */
+    public List<String> doubts() {
+        ProfileReader reader = reader(keys);
+        return SettingNames.COMMON.stream()
+                .map(each -> ProfileReader.missingUnit(each.getValue(), reader.value(each.getValue())))
+                .filter(doubt -> !doubt.isEmpty())
+                .toList();
+    }
+
     private static ProfileReader reader(Consumer<ProfileReader> keys) {
         ProfileReader reader = defaults();
         keys.accept(reader);

@@ -112,11 +112,37 @@ final class OrderDesk extends VerticleBase {
                                     order.path("value").toString());
                     return answer;
                 });
+            case "setting" ->
+                vertx.executeBlocking(
+                        () -> answer.put("holds", apply(order.path("key").asString(), order.path("value"))));
+            case "variables" ->
+                Future.succeededFuture(
+                        JsonMapper.shared().valueToTree(Variables.ofProcess().ofDownloads()));
             case "leave" -> leave().map(told -> answer.put("owner_told", told));
             default ->
                 Future.failedFuture(
                         "the running Shoal does not know this order. Start it again, so that both are of one version.");
         };
+    }
+
+    /** Returns false for a setting that only a new start can apply. */
+    private boolean apply(String key, JsonNode value) throws IOException {
+        if (key.equals("store.quotaBytes")) {
+            node.store().limit(value.asLong());
+            if (value.asLong() == 0) {
+                node.store().keepReserve();
+            }
+        } else if (key.equals("api.keepAliveSeconds")) {
+            node.bus().tell(Addresses.KEEP_ALIVE, value.asInt());
+        } else if (SettingScope.of(key) == SettingScope.SWARM
+                && book.isOwner()
+                && !book.roster().charter().isPrivate()) {
+            new Administrator(book)
+                    .amend(charter -> charter.withSetting(key, value.toString())); // The models load anew.
+        } else {
+            return false;
+        }
+        return true;
     }
 
     /** Where a file with the model's header lies; empty if no machine has sent it in time. */

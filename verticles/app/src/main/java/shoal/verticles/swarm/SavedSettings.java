@@ -3,6 +3,7 @@ package shoal.verticles.swarm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -13,6 +14,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.membership.SwarmBook;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -61,10 +63,24 @@ public record SavedSettings(Path file, SortedMap<String, JsonNode> values) {
         throw new ProfileException(file + " " + fault + " Mend it, or delete it for the defaults.");
     }
 
-    /** Settings that were made before the machine had a swarm lie in the folder above its store. This moves them in. */
+    /**
+     * The folder with the settings of a machine that has no swarm. They lie above the stores of {@code up} and {@code join} until a start
+     * takes them in, which may then fail.
+     */
+    public static Path whileAlone(Path above) throws IOException {
+        for (Path store : List.of(above.resolve("up"), above.resolve("join"))) {
+            if (Files.exists(store.resolve(NAME)) && SwarmBook.open(store).isEmpty()) {
+                return store;
+            }
+        }
+        return above;
+    }
+
+    /** Moves them into a store that has none. */
     public static void adopt(Path above, Path store) throws IOException {
-        if (Files.exists(above.resolve(NAME)) && !Files.exists(store.resolve(NAME))) {
-            Files.move(above.resolve(NAME), Files.createDirectories(store).resolve(NAME));
+        Path file = whileAlone(above).resolve(NAME);
+        if (Files.exists(file) && !Files.exists(store.resolve(NAME))) {
+            Files.move(file, Files.createDirectories(store).resolve(NAME));
         }
     }
 

@@ -140,6 +140,7 @@ final class CliBadInputTest {
         config set threads many                           | 2 | compute.threads is "many", allowed is a whole number
         config set memory lots                            | 2 | allowed is a number of bytes
         config set api.keyFile G/nowhere                  | 2 | does not exist. Make it with
+        config set memory 16                              | 2 | Add a unit, as in 16G
         config set role node                              | 2 | role follows from the options
         config get                                        | 2 | write it as: shoal config get KEY
         logs                                              | 1 | there is no swarm in

@@ -78,6 +78,9 @@ final class OneShoalIT {
                 () -> "the model is not known to be lost");
 
         hub.files.put("tales.gguf", variant(3));
+        hub.gated = true;
+        refused("HF_TOKEN", "ann", "pull", PUBLISHED);
+        program.environment("HF_TOKEN", LocalHub.TOKEN);
         run("ann", "pull", PUBLISHED);
         Files.createDirectories(directory.resolve("ann/gemma3"));
         refused("ggml-org/gemma-3", "ann", "pull", "gemma3:1b");

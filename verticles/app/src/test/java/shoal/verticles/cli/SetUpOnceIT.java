@@ -147,6 +147,29 @@ final class SetUpOnceIT {
         chat.closeInput();
         assertEquals(0, chat.awaitExit(), chat::said);
         assertFalse(chat.out().isBlank(), chat::said);
+
+        assertEquals(
+                "compute.contextLength is 48.",
+                run("kitchen", "config", "set", "context", "48").strip());
+        Program.await(
+                () -> program.run("kitchen", "run", "stories-q8_0.gguf", "one two ".repeat(60))
+                        .said()
+                        .contains(" 48"),
+                () -> "the context is the old one");
+        assertEquals(
+                "store.quotaBytes is 8GB.",
+                run("kitchen", "config", "set", "disk", "8 gb").strip());
+        run("kitchen", "config", "set", "keep-alive", "2h");
+        run(
+                "kitchen",
+                "run",
+                Program.MODEL.resolveSibling("stories-moe-q4_0.gguf").toString(),
+                "Once",
+                "--tokens",
+                "1");
+        assertTrue(run("kitchen", "ps", "--json").matches("(?s).*\"expires_in\":7\\d{3}\\b.*"));
+        assertTrue(run("kitchen", "config", "set", "memory", "1.5G").endsWith("shoal restart"));
+        assertTrue(run("kitchen", "restart").contains("page and API"));
     }
 
     @Test

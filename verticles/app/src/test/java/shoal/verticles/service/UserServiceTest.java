@@ -1,6 +1,7 @@
 package shoal.verticles.service;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.ByteArrayInputStream;
 import java.nio.charset.StandardCharsets;
@@ -35,7 +36,7 @@ class UserServiceTest {
                 List.of(
                         "ExecStart=/usr/bin/env \"/opt/a b/java\" \"--store\" \"/home/ann & <bob>/100%% $$HOME \\\"x\\\"\\\\\""),
                 new Systemd(HOME, Map.of())
-                        .definition(COMMAND)
+                        .definition(COMMAND, Map.of())
                         .lines()
                         .filter(line -> line.startsWith("ExecStart"))
                         .toList());
@@ -48,16 +49,29 @@ class UserServiceTest {
     void launchd() throws Exception {
         assertEquals(
                 COMMAND,
-                texts(new Launchd(HOME).definition(COMMAND).getBytes(StandardCharsets.UTF_8), "string")
+                texts(new Launchd(HOME).definition(COMMAND, Map.of()).getBytes(StandardCharsets.UTF_8), "string")
                         .subList(1, 4));
     }
 
     @Test
     void taskScheduler() throws Exception {
         byte[] task = new TaskScheduler(HOME, Map.of("USERDOMAIN", "R&D", "USERNAME", "ann"))
-                .definition(COMMAND)
+                .definition(COMMAND, Map.of())
                 .getBytes(StandardCharsets.UTF_16LE);
         assertEquals(List.of("R&D\\ann", "R&D\\ann"), texts(task, "UserId"));
         assertEquals(List.of("\"--store\" \"/home/ann & <bob>/100% $HOME \\\"x\\\"\\\\\""), texts(task, "Arguments"));
+    }
+
+    @Test
+    void eachSystemGetsTheVariables() throws Exception {
+        var variables = Map.of("HF_HOME", "/mnt/a & b");
+        assertTrue(new Systemd(HOME, Map.of())
+                .definition(COMMAND, variables)
+                .contains("/usr/bin/env \"HF_HOME=/mnt/a & b\" \"/opt/a b/java\""));
+        byte[] agent = new Launchd(HOME).definition(COMMAND, variables).getBytes(StandardCharsets.UTF_8);
+        assertEquals("HF_HOME/mnt/a & b", texts(agent, "dict").get(1));
+        byte[] task =
+                new TaskScheduler(HOME, Map.of()).definition(COMMAND, variables).getBytes(StandardCharsets.UTF_16LE);
+        assertTrue(texts(task, "Arguments").getFirst().startsWith("\"-Dshoal.variable.HF_HOME=/mnt/a & b\" "));
     }
 }

@@ -229,7 +229,7 @@ final class HubClient {
         if (file.isEmpty() && (refusal.status() == 401 || refusal.status() == 404)) {
             return address.repository() + " is no path here and no repository on " + hub()
                     + ". Check the name; if it is private, "
-                    + (hasToken ? "use a token that may read it." : "set HF_TOKEN.");
+                    + (hasToken ? "use a token that may read it." : "run 'hf auth login' or set HF_TOKEN.");
         }
         String said = refusal.header("X-Error-Message");
         if (refusal.status() == 400 && !file.isEmpty()) { // The hub's storage refuses some very large files so.
@@ -245,7 +245,7 @@ final class HubClient {
     private String gated() throws IOException {
         return address.repository() + " is gated. Ask for access at " + hub() + "/" + address.repository()
                 + (settings.token().isEmpty()
-                        ? ", then set HF_TOKEN to a token of that account."
+                        ? ", then set HF_TOKEN to a token of that account, or run 'hf auth login'."
                         : " with your token's account, and let the token read gated repositories.");
     }
 

@@ -30,7 +30,7 @@ import tools.jackson.databind.node.ObjectNode;
 public final class LocalHub implements AutoCloseable {
     public static final String REPOSITORY = "owner/model";
     static final String FORMER_NAME = "owner/renamed";
-    static final String TOKEN = "hf_test";
+    public static final String TOKEN = "hf_test";
     private static final int PAGE = 3;
 
     /** The repository's files by path. Each change makes a new commit. */
@@ -44,7 +44,7 @@ public final class LocalHub implements AutoCloseable {
     /** Changes each entry of a list before it is sent. */
     volatile Consumer<ObjectNode> editEntry = _ -> {};
 
-    volatile boolean gated;
+    public volatile boolean gated;
 
     public volatile String repository = REPOSITORY;
 

@@ -327,4 +327,7 @@ public final class Addresses {
     public static String node(NodeId id) {
         return "shoal.node." + id.toHex();
     }
+
+    /** {@code api.keepAliveSeconds} has changed. */
+    public static final Topic<Integer> KEEP_ALIVE = new Topic<>("local.keep-alive");
 }

@@ -10,9 +10,10 @@ public sealed interface ModelOrder {
 
     /**
      * @param isLocal whether the machine's own user asks, who may name any file and any address
+     * @param hubToken that user's token for this one pull; empty for the machine's own
      * @param progress is called on any thread, and returns whether the client still listens. The pull goes on without it
      */
-    record Pull(String name, boolean isLocal, Predicate<Step> progress) implements ModelOrder {}
+    record Pull(String name, boolean isLocal, String hubToken, Predicate<Step> progress) implements ModelOrder {}
 
     /** @param total in bytes; 0 for a step without progress */
     record Step(String status, long completed, long total, boolean isNote) {

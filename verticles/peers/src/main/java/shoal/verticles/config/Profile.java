@@ -1,6 +1,7 @@
 package shoal.verticles.config;
 
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
@@ -254,6 +255,14 @@ public record Profile(
             }
         }
 
+        /** That of the machine, or of its container. */
+        public static long machineMemoryBytes() {
+            return ManagementFactory.getOperatingSystemMXBean()
+                            instanceof com.sun.management.OperatingSystemMXBean system
+                    ? system.getTotalMemorySize()
+                    : Runtime.getRuntime().maxMemory();
+        }
+
         public int threadCount() {
             return threads == 0 ? Cores.count() : threads;
         }
@@ -319,7 +328,8 @@ public record Profile(
             List<String> hosts,
             List<String> origins,
             List<String> pictureOrigins,
-            List<String> pullOrigins) {
+            List<String> pullOrigins,
+            int keepAliveSeconds) {
         public boolean isLoopback() {
             return address("api.host", host).isLoopbackAddress();
         }

@@ -13,8 +13,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -27,6 +30,10 @@ import tools.jackson.databind.node.ObjectNode;
 /** Builds a {@link Profile}: the schema's defaults, then the file, then what the command line says. */
 public final class ProfileReader {
     private static final long MAX_FILE_BYTES = 1 << 20;
+    private static final long LEAST_USEFUL_BYTES = 100_000;
+    private static final List<String> HOST_KEYS =
+            List.of("quic.host", "cluster.host", "tracker.host", "upload.httpHost", "api.host", "health.host");
+    private static final Pattern WITH_PORT = Pattern.compile("(\\w+://)?([^:/]*|\\[.*])(:\\d+)?/?");
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     /** The keys that hold paths, each with its section. */
@@ -140,12 +147,48 @@ public final class ProfileReader {
     /** A key's value so far, unchecked. */
     public JsonNode value(String key) {
         JsonNode value = tree.at("/" + key.replace('.', '/'));
-        return value.isMissingNode() ? JSON.nullNode() : value;
+        return value.isMissingNode() ? JSON.nullNode() : meant(key, value);
     }
 
     /** Whether an option has set the key, or its whole section. */
     public boolean isSet(String key) {
         return origins.keySet().stream().anyMatch(set -> key.equals(set) || key.startsWith(set + "."));
+    }
+
+    /** Turns what people write, such as {@code 3G} or {@code off}, into what the schema wants. */
+    private JsonNode meant(String key, JsonNode value) {
+        if (value.isObject()) {
+            ObjectNode section = JSON.createObjectNode();
+            value.forEachEntry(
+                    (name, inner) -> section.set(name, meant(key.isEmpty() ? name : key + "." + name, inner)));
+            return section;
+        }
+        boolean isWord = value.isString()
+                || value.isNumber() && ruleOf(key).path("type").asString("").equals("boolean");
+        JsonNode read = isWord ? typed(key).read(value.asString()) : value;
+        return read.isString() && !value.isString() ? value : read;
+    }
+
+    private TypedValue typed(String key) {
+        return new TypedValue(
+                key,
+                ruleOf(key),
+                () -> Path.of(home.expand(tree.at("/store/directory").asString("."))));
+    }
+
+    public static boolean isSize(String key) {
+        return key.toLowerCase(Locale.ROOT).contains("bytes");
+    }
+
+    /** Says what was probably meant by a size that holds no model, such as 16. Empty for all other values. */
+    public static String missingUnit(String key, JsonNode value) {
+        long bytes = value.canConvertToLong() ? value.asLong(0) : 0;
+        return (key.equals("compute.memoryBytes") || key.equals("store.quotaBytes"))
+                        && bytes > 0
+                        && bytes < LEAST_USEFUL_BYTES
+                ? key + " is " + bytes + " bytes, which hold no model. Add a unit, as in " + bytes
+                        + (bytes < 500 ? "G." : "M.")
+                : "";
     }
 
     public static boolean isPath(String key) {
@@ -171,7 +214,8 @@ public final class ProfileReader {
         var repeats = new LinkedHashMap<String, JsonText.Repeat>();
         JsonNode merged = JsonText.parse(text, repeat -> repeats.put(repeat.key(), repeat));
         // A mistake in a section that a later one replaces must not keep the profile from opening.
-        boolean merges = repeats.isEmpty() || validate(merged).isEmpty();
+        boolean merges = repeats.isEmpty()
+                || Checker.OF_PROFILES.validate(meant("", merged)).isEmpty();
         for (JsonText.Repeat repeat : repeats.values()) {
             warnings.accept(fileName + ": " + repeat.describe()
                     + (merges && repeat.merged() ? "; the keys of both count." : "; only the last one counts.")
@@ -190,19 +234,19 @@ public final class ProfileReader {
         });
     }
 
-    /** Takes {@code key=value}, the key dotted; the value is read as JSON if it is some, else as text. */
+    /** Takes {@code key=value}, the key dotted. */
     public ProfileReader set(String assignment) {
         int equals = assignment.indexOf('=');
         if (equals < 1) {
             throw new ProfileException("--set " + assignment + " is no key=value, such as quic.port=51820.");
         }
         String key = assignment.substring(0, equals);
-        return put(key, parse(key, assignment.substring(equals + 1)), "--set " + key);
+        return set("--set " + key, key, assignment.substring(equals + 1));
     }
 
-    /** Reads a key's value as a person types it. */
-    public JsonNode parse(String key, String typed) {
-        return valueOf(typed, typeOf(key));
+    /** Sets a key to a value as a person types it. A list or a section may be JSON. @param origin is named in a refusal */
+    public ProfileReader set(String origin, String key, String typed) {
+        return put(key, valueOf(typed, ruleOf(key).get("type")), origin);
     }
 
     /** Sets a key, on behalf of an option by that name. */
@@ -229,12 +273,12 @@ public final class ProfileReader {
         return this;
     }
 
-    private @Nullable JsonNode typeOf(String key) {
+    private static JsonNode ruleOf(String key) {
         JsonNode at = SCHEMA;
         for (String part : key.split("\\.", -1)) {
-            at = at == null ? null : at.path("properties").get(part);
+            at = at.path("properties").path(part);
         }
-        return at == null ? null : at.get("type");
+        return at;
     }
 
     private static JsonNode valueOf(String text, @Nullable JsonNode type) {
@@ -247,7 +291,7 @@ public final class ProfileReader {
             return JSON.valueToTree(text.isEmpty() ? List.of() : List.of(text.split(",")));
         }
         try {
-            return JSON.readTree(text);
+            return text.isBlank() ? JSON.valueToTree(text) : JSON.readTree(text);
         } catch (JacksonException notJson) {
             return JSON.valueToTree(text);
         }
@@ -259,20 +303,27 @@ public final class ProfileReader {
      * @throws ProfileException with the first key that is wrong, what it is, and what it may be
      */
     public Profile read() {
+        ObjectNode settled = unchecked ? (ObjectNode) meant("", tree) : tree.deepCopy();
         if (unchecked) { // the checker takes a JVM that has just started as long as fetching a small file
-            List<Error> errors = validate(tree);
+            List<Error> errors = Checker.OF_PROFILES.validate(settled);
             if (!errors.isEmpty()) {
                 throw new ProfileException(explain(errors.getFirst()));
             }
+            HOST_KEYS.forEach(this::refusePort);
         }
-        ObjectNode settled = tree.deepCopy();
         PATH_KEYS.forEach((key, section) -> settled.withObjectProperty(section)
                 .set(key, expand(section + "." + key, tree.path(section).path(key))));
         return ProfileRecords.read(settled, Profile.class);
     }
 
-    private List<Error> validate(JsonNode profile) {
-        return Checker.OF_PROFILES.validate(profile);
+    private void refusePort(String key) {
+        Matcher address = WITH_PORT.matcher(value(key).asString(""));
+        if (address.matches() && (address.group(1) != null || address.group(3) != null)) {
+            throw new ProfileException(origin(key) + key + " is " + value(key) + ", allowed is a host alone, such as "
+                    + (address.group(2).isEmpty() ? "0.0.0.0" : address.group(2).replaceAll("[\\[\\]]", ""))
+                    + ". The port is "
+                    + key.replace("host", "port").replace("Host", "Port") + ".");
+        }
     }
 
     /** It is made when it is first needed. */
@@ -342,7 +393,10 @@ public final class ProfileReader {
             return origin(key) + key + " is " + found + ", allowed is "
                     + rule.get("description").asString() + ".";
         }
-        return origin(key) + key + " is " + found + ", allowed is " + allowed(rule) + ".";
+        String forms = typed(key).forms();
+        boolean isNumber = rule.has("minimum");
+        return origin(key) + key + " is " + found + ", allowed is "
+                + (forms.isEmpty() ? allowed(rule, key) : isNumber ? allowed(rule, key) + ", " + forms : forms) + ".";
     }
 
     private String origin(String key) {
@@ -355,7 +409,7 @@ public final class ProfileReader {
         return (origin == null ? fileName : origin) + ": ";
     }
 
-    private static String allowed(JsonNode rule) {
+    private static String allowed(JsonNode rule, String key) {
         if (rule.has("enum")) {
             var names = new ArrayList<String>();
             rule.get("enum").forEach(value -> names.add(value.asString()));
@@ -368,11 +422,15 @@ public final class ProfileReader {
             return "a text that is not empty"
                     + (rule.has("maxLength") ? ", of at most " + rule.get("maxLength") + " characters" : "");
         }
+        String number = isSize(key) ? "a number of bytes " : "a whole number ";
         if (rule.has("maximum")) {
-            return "a whole number " + rule.get("minimum") + ".." + rule.get("maximum");
+            return number + rule.get("minimum") + ".." + rule.get("maximum");
         }
         if (rule.has("minimum")) {
-            return "a whole number from " + rule.get("minimum");
+            return number + "from " + rule.get("minimum");
+        }
+        if (rule.has("pattern")) {
+            return "a text of the form " + rule.get("pattern").asString();
         }
         return (type.startsWith("i") || type.startsWith("a") || type.startsWith("o") ? "an " : "a ") + type;
     }

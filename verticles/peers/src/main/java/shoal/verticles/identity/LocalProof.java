@@ -12,6 +12,9 @@ import shoal.codec.base.NodeId;
 public final class LocalProof {
     public static final String HEADER = "X-Shoal-Local";
 
+    /** Beside the proof, it has the hub's token from the user's shell, which the running machine may lack. */
+    public static final String TOKEN_HEADER = "X-Shoal-Hub-Token";
+
     /** No key has this id, so the proof is of no use in a hello. */
     private static final NodeId PURPOSE = new NodeId(Hash256.sha256(HEADER.getBytes(StandardCharsets.US_ASCII)));
 

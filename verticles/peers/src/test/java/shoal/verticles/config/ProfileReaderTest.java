@@ -123,7 +123,7 @@ class ProfileReaderTest {
                 "{\"qiuc\":1} | qiuc is no key of a profile; known here are role, quic, bootstrap,",
                 "{\"log\":{\"level\":\"loud\"}} | log.level is \"loud\", allowed is one of error, warn, info, debug, trace.",
                 "{\"bootstrap\":\"x\"} | bootstrap is \"x\", allowed is an array.",
-                "{\"upload\":{\"bytesPerSecond\":-1}} | upload.bytesPerSecond is -1, allowed is a whole number 0..",
+                "{\"upload\":{\"bytesPerSecond\":-1}} | upload.bytesPerSecond is -1, allowed is a number of bytes 0..",
                 "{\"cluster\":{\"name\":\"\"}} | allowed is a text that is not empty, of at most 64 characters.",
                 "[] | is no JSON object.",
                 "{ | is no JSON at line 1",

@@ -2,7 +2,6 @@ package shoal.verticles.inferencestage;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -254,9 +253,7 @@ public final class StageHost implements AutoCloseable {
 
     /** What the machine has; layers are mapped, so the heap's bound is not theirs. */
     public static long machineMemoryBytes() {
-        return ManagementFactory.getOperatingSystemMXBean() instanceof com.sun.management.OperatingSystemMXBean system
-                ? system.getTotalMemorySize()
-                : Runtime.getRuntime().maxMemory();
+        return Profile.Compute.machineMemoryBytes();
     }
 
     public Kernels kernels() {
@@ -682,7 +679,8 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** A stage whose new group is still slow for want of compiled code, or null. */
-    @Nullable Stage withColdGroup() {
+    @Nullable
+    Stage withColdGroup() {
         return open.stream()
                 .map(Open::stage)
                 .filter(stage -> GroupLeader.needsWarmUp(stage.compiled()))
@@ -777,7 +775,8 @@ public final class StageHost implements AutoCloseable {
     /**
      * The stage of a shard, by its pieces root or its info-hash, or null. It is open, or its first layers are here and the others come.
      */
-    @Nullable Stage find(Hash256 hash, LayerRange layers) {
+    @Nullable
+    Stage find(Hash256 hash, LayerRange layers) {
         for (Open known : usable()) {
             if ((known.shard().piecesRoot().equals(hash)
                             || known.shard().infoHash().equals(hash))
@@ -793,7 +792,8 @@ public final class StageHost implements AutoCloseable {
      *
      * @throws shoal.codec.base.MalformedException if it is no vocabulary that is known here
      */
-    @Nullable Tokenizer tokenizer(Hash256 hash, LayerRange layers) {
+    @Nullable
+    Tokenizer tokenizer(Hash256 hash, LayerRange layers) {
         for (Open known : usable()) {
             if ((known.shard().piecesRoot().equals(hash)
                             || known.shard().infoHash().equals(hash))

@@ -2,6 +2,7 @@ package shoal.verticles.models;
 
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import shoal.codec.base.Bounds;
@@ -12,6 +13,13 @@ import shoal.verticles.store.ShardStore;
 
 /** What this package's classes use of their machine. */
 record Host(SwarmBook book, CommandBus bus, ShardStore store, ModelDisk disk, Map<String, String> environment) {
+    /** For the work of one order. The token is written nowhere. */
+    Host withHubToken(String token) {
+        var given = new HashMap<>(environment);
+        given.put("HF_TOKEN", token);
+        return token.isEmpty() ? this : new Host(book, bus, store, disk, given);
+    }
+
     ModelList list() {
         return book.models().list();
     }

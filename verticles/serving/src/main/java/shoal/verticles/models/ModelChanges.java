@@ -52,7 +52,9 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
                 && standing(listed.name(), before)
                         .map(now -> now.state() == Survey.State.READY)
                         .orElse(true)
-                && (entry == null || !new UpdateCheck(host, line -> tell(order, line)).isOutdated(entry))) {
+                && (entry == null
+                        || !new UpdateCheck(host.withHubToken(order.hubToken()), line -> tell(order, line))
+                                .isOutdated(entry))) {
             if (entry != null) {
                 confirm(entry, before, order);
             }
@@ -82,7 +84,7 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
             throw new CommandException(
                     ErrorCode.MALFORMED, entry.name() + " is a copy of " + entry.source() + ". Pull that.");
         }
-        Pull own = isComing ? null : pulls.begin(name);
+        Pull own = isComing ? null : pulls.begin(name, host.withHubToken(order.hubToken()));
         var step = new ModelOrder.Step(Pulls.BEGINNING, 0, 0);
         while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
             LockSupport.parkNanos(FOLLOW_NANOS);

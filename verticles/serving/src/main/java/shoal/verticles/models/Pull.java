@@ -138,6 +138,10 @@ final class Pull implements ResolveListener {
         isUnderWay |= bytes > 0;
     }
 
+    Host host() {
+        return host;
+    }
+
     long number() {
         return number;
     }

@@ -40,7 +40,7 @@ final class PullRuns {
     /** Goes on with those that the last process left. No client follows them, so each sees to its layers itself. */
     synchronized void resume(Deliveries deliveries) {
         for (Pull.Note note : notes.all()) {
-            run(note, true).end().thenAccept(failure -> {
+            run(note, true, host).end().thenAccept(failure -> {
                 if (failure.isEmpty()) {
                     Host.startThread(
                             "model-delivery",
@@ -51,7 +51,7 @@ final class PullRuns {
     }
 
     /** Returns the pull of that name that runs already, or else a new one, which takes over what a failed one wrote. */
-    synchronized Pull begin(PullName name) {
+    synchronized Pull begin(PullName name, Host asking) {
         review();
         return pulls.running(name.shown())
                 .map(all::get)
@@ -63,11 +63,12 @@ final class PullRuns {
                                         .filter(note -> note.isOf(name))
                                         .flatMap(note -> note.written().stream())
                                         .toList()),
-                        false));
+                        false,
+                        asking));
     }
 
-    private Pull run(Pull.Note note, boolean isLeftOver) {
-        var pull = new Pull(++runs, host, notes, note, isLeftOver, this::feed);
+    private Pull run(Pull.Note note, boolean isLeftOver, Host asking) {
+        var pull = new Pull(++runs, asking, notes, note, isLeftOver, this::feed);
         all.put(runs, pull);
         feed(new Pulls.Input.Begin(runs, note.name().shown(), note.stamp(), pull.hasFiles()));
         return pull;
@@ -107,7 +108,7 @@ final class PullRuns {
                     try (var _ = SleepLock.take()) {
                         host.book()
                                 .models()
-                                .put(new Acquisition(host, gossip, pull, origins, this::promisedBytes).run());
+                                .put(new Acquisition(pull.host(), gossip, pull, origins, this::promisedBytes).run());
                     }
                     return new Pulls.Input.Ended(run, "", pull.hasFiles());
                 });

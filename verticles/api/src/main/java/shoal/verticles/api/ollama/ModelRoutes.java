@@ -5,6 +5,7 @@ import io.vertx.core.Handler;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.BodyHandler;
+import java.util.Objects;
 import java.util.function.BiFunction;
 import shoal.codec.command.CommandException;
 import shoal.verticles.api.http.ApiException;
@@ -55,9 +56,12 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
     private Future<?> pull(RoutingContext request, ObjectNode body) {
         var lines = new ProgressLines(request, body);
         String proof = request.request().getHeader(LocalProof.HEADER);
-        return lines.endWith(
-                bodies.onWorker(() -> new ModelOrder.Pull(name(body, "model"), LocalProof.isValid(proof), lines::tell))
-                        .compose(this::order));
+        String token = Objects.requireNonNullElse(request.request().getHeader(LocalProof.TOKEN_HEADER), "");
+        return lines.endWith(bodies.onWorker(() -> {
+                    boolean isLocal = LocalProof.isValid(proof);
+                    return new ModelOrder.Pull(name(body, "model"), isLocal, isLocal ? token : "", lines::tell);
+                })
+                .compose(this::order));
     }
 
     /** As in Ollama, a model that the swarm lacks is pulled first. */
@@ -69,7 +73,7 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
                         Modelfile.read(body, note -> lines.tell(new ModelOrder.Step(note, 0, 0)))))
                 .compose(copy -> order(copy)
                         .recover(failure -> failure instanceof ApiException refusal && refusal.status() == 404
-                                ? order(new ModelOrder.Pull(copy.original(), false, lines::tell))
+                                ? order(new ModelOrder.Pull(copy.original(), false, "", lines::tell))
                                         .compose(_ -> order(copy))
                                 : Future.failedFuture(failure))));
     }

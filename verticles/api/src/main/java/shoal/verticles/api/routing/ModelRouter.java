@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.Routing;
 import shoal.codec.residency.SwarmPicture;
@@ -119,7 +120,14 @@ public final class ModelRouter {
                             && !pictures.isForwarded(request)
                             && pictures.stored(model.file()).isPresent();
                     return (loads
-                                    ? demand.acquire(request, body, model, pictures::spell)
+                                    ? demand.acquire(
+                                            request,
+                                            body,
+                                            model,
+                                            pictures.stored(model.file())
+                                                    .filter(SwarmModel::kept)
+                                                    .isPresent(),
+                                            pictures::spell)
                                     : Future.succeededFuture(Optional.<NodeId>empty()))
                             .compose(replica -> new Dispatch(request, body, route)
                                     .begin(

@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 import shoal.codec.base.NodeId;
 import shoal.codec.residency.Affinity;
+import shoal.codec.residency.Demand;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
@@ -35,6 +36,7 @@ public final class OnDemand {
     private final CommandBus bus;
     private final boolean isOn;
     private final Duration interval;
+    private int keepAliveSeconds;
     private final Map<Long, Waiter> waiting = new HashMap<>();
     private long requests;
 
@@ -51,8 +53,11 @@ public final class OnDemand {
     /**
      * @param isOn false for a role, whose model is always loaded
      * @param interval as {@link KeepAlive#INTERVAL}
+     * @param keepAliveSeconds {@code api.keepAliveSeconds}
      */
-    public OnDemand(CommandBus bus, boolean isOn, Duration interval) {
+    public OnDemand(CommandBus bus, boolean isOn, Duration interval, int keepAliveSeconds) {
+        this.keepAliveSeconds = keepAliveSeconds;
+        bus.listen(Addresses.KEEP_ALIVE, seconds -> this.keepAliveSeconds = seconds);
         this.bus = bus;
         this.isOn = isOn;
         this.interval = interval;
@@ -65,9 +70,8 @@ public final class OnDemand {
 
     /** Completes with the replica to ask, if there is a choice; never, if the client leaves before. */
     Future<Optional<NodeId>> acquire(
-            RoutingContext request, ObjectNode body, ModelCard model, UnaryOperator<String> spell) {
-        var wish =
-                new ResidencyInput.Acquire(++requests, model.file(), KeepAliveField.millis(body), conversation(body));
+            RoutingContext request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
+        var wish = new ResidencyInput.Acquire(++requests, model.file(), keepMillis(body, isKept), conversation(body));
         var waiter = new Waiter(spell);
         if (request.response().closed()) {
             return waiter.admitted.future();
@@ -104,6 +108,15 @@ public final class OnDemand {
             silence.stop();
             tellWhy(request, waiter);
         });
+    }
+
+    /** The setting does not unload a model of {@code up}. At its default it leaves an earlier request's wish alone. */
+    private long keepMillis(ObjectNode body, boolean isKept) {
+        long asked = KeepAliveField.millis(body);
+        if (asked != Demand.UNSAID || isKept || keepAliveSeconds * 1000L == Demand.USUAL_KEEP_MILLIS) {
+            return asked;
+        }
+        return keepAliveSeconds < 0 ? Demand.FOREVER : keepAliveSeconds * 1000L;
     }
 
     /** Fails for a model that is not ready and has lost its files. Its machines would wait for ever for one that has them. */

@@ -16,16 +16,15 @@ import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.Suggestion;
 import shoal.verticles.hub.ModelResolver;
-import shoal.verticles.identity.LocalProof;
 import shoal.verticles.service.OwnProgram;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The swarm's models, through the HTTP API of the machine that runs here. */
-public record SwarmModels(SwarmPage page) {
+public record SwarmModels(SwarmPage page, MachineStore machine) {
     public static SwarmModels of(MachineStore machine) throws IOException {
-        return new SwarmModels(SwarmPage.of(machine, null));
+        return new SwarmModels(SwarmPage.of(machine, null), machine);
     }
 
     /** Starts the machine in the background if it does not run. What that prints goes to standard error, away from a model's answer. */
@@ -142,7 +141,10 @@ public record SwarmModels(SwarmPage page) {
                                             .normalize()
                                             .toString()
                                     : typed),
-                    Map.of(LocalProof.HEADER, LocalProof.value()),
+                    PullHeaders.of(
+                            machine,
+                            ModelResolver.isPath(typed) ? Map.of() : System.getenv(),
+                            line -> System.err.println(TerminalSize.now().wrap(line))),
                     step -> {
                         String status = ErrorLine.printable(step.path("status").asString(""));
                         if (status.equals("success")) {

@@ -13,6 +13,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.gguf.Gguf;
 import shoal.verticles.cli.files.FoundModel;
+import shoal.verticles.config.Amounts;
 
 /** The options of local inference. */
 final class ComputeOptions {
@@ -90,7 +91,7 @@ final class ComputeOptions {
                     long most = Math.min(maxContext(), positions.applyAsLong(header, tokenizer));
                     long experts = memoryOptions.limitExperts(
                             header,
-                            expertBytes == null ? 0 : MemoryOptions.bytes("--expert-bytes", expertBytes),
+                            expertBytes == null ? 0 : Amounts.bytes("--expert-bytes", expertBytes),
                             most,
                             cacheType);
                     memoryOptions.requireWholeModel(header, most, cacheType);

@@ -3,8 +3,6 @@ package shoal.verticles.cli.model;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.kernel.CacheType;
@@ -17,12 +15,12 @@ import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.SnapshotPlan;
+import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.inferencestage.StageHost;
 
 /** The memory limit of a model, which is checked before the model is loaded. */
 public final class MemoryOptions {
-    private static final Pattern SIZE = Pattern.compile("([0-9]{1,15})([kKmMgGtT]?)");
 
     /** The program's own memory: classes, heap, and the device libraries that it probes. */
     private static final long PROGRAM_BYTES = 200_000_000;
@@ -69,23 +67,7 @@ public final class MemoryOptions {
 
     /** In bytes. @throws ProfileException if it is no size */
     long limitBytes() {
-        return maxMemory == null ? StageHost.machineMemoryBytes() : bytes("--max-memory", maxMemory);
-    }
-
-    /** A number, with K, M, G or T for powers of 1024. */
-    public static long bytes(String option, String text) {
-        Matcher matcher = SIZE.matcher(text);
-        if (matcher.matches()) {
-            int power = "kmgt".indexOf(matcher.group(2).toLowerCase(Locale.ROOT))
-                    + (matcher.group(2).isEmpty() ? 0 : 1);
-            long unit = 1L << 10 * power;
-            long number = Long.parseLong(matcher.group(1));
-            if (number > 0 && number <= Long.MAX_VALUE / unit) {
-                return number * unit;
-            }
-        }
-        throw new ProfileException(
-                option + " is '" + text + "', allowed is a number of bytes such as 6000000000 or 6G.");
+        return maxMemory == null ? StageHost.machineMemoryBytes() : Amounts.bytes("--max-memory", maxMemory);
     }
 
     /**

@@ -1,9 +1,12 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -11,16 +14,22 @@ import shoal.bridge.gpu.GgmlProvider;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
+import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.service.LogReader;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.service.OwnProgram;
 import shoal.verticles.service.UserService;
 import shoal.verticles.swarm.Orders;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Runs a machine whose store is prepared without a terminal, and shows how its start goes. */
 final class Background {
     static final String UNATTENDED = "--unattended";
 
+    private static final String START_NOTE = "started.json";
+    private static final int WORDS_BEFORE_OPTIONS = 4;
     private static final Duration POLL = Duration.ofMillis(100);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
 
@@ -45,12 +54,54 @@ final class Background {
         return words;
     }
 
+    /** A machine without a terminal notes how it was started, for {@link #restart}. @param words as {@link #command} has them after the program */
+    static void noteStart(Path store, List<String> words) {
+        ObjectNode note = JsonMapper.shared()
+                .createObjectNode()
+                .put("pid", ProcessHandle.current().pid());
+        words.stream().skip(WORDS_BEFORE_OPTIONS).forEach(note.putArray("options")::add);
+        try {
+            AtomicFile.write(store.resolve(START_NOTE), note.toString(), AtomicFile.Option.OWNER_ONLY);
+        } catch (IOException full) {
+            // The machine must start on a full disk. Its user is then told to restart it by hand.
+        }
+    }
+
+    /** The options of the running machine; empty if it runs in a terminal, or is of an earlier version. */
+    Optional<List<String>> options() throws IOException {
+        Path file = machine.path().resolve(START_NOTE);
+        JsonNode note = JsonMapper.shared().readTree(Files.exists(file) ? Files.readString(file) : "{}");
+        return Orders.process(machine.path())
+                .filter(process -> process.pid() == note.path("pid").asLong(0))
+                .map(_ -> note.path("options")
+                        .valueStream()
+                        .map(JsonNode::asString)
+                        .toList());
+    }
+
+    /** Ends the machine, and starts it as it was started. Returns whether it runs. */
+    boolean restart() throws IOException, InterruptedException {
+        List<String> options = options()
+                .orElseThrow(() -> new IOException(
+                        "this Shoal was not started in the background by this version. End it with shoal down, and start it with: shoal "
+                                + machine.command() + " --background"));
+        DownCommand.end(machine);
+        log.next();
+        return start(options, isService(options));
+    }
+
+    private boolean isService(List<String> options) throws IOException {
+        return Home.ofUser().directory() != null && UserService.ofSystem().isInstalledFor(machine.path(), options);
+    }
+
     /** Starts the machine's service if it has one and there are no options, and else a process. Returns whether it runs. */
     boolean start(List<String> options) throws IOException, InterruptedException {
+        return start(options, options.isEmpty() && isService(options));
+    }
+
+    private boolean start(List<String> options, boolean asService) throws IOException, InterruptedException {
         System.out.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
-        if (options.isEmpty()
-                && Home.ofUser().directory() != null
-                && UserService.ofSystem().isInstalledFor(machine.path())) {
+        if (asService) {
             UserService.ofSystem().start();
             return awaitStart(() -> true);
         }

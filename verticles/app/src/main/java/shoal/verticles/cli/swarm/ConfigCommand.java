@@ -1,11 +1,13 @@
 package shoal.verticles.cli.swarm;
 
+import java.io.Console;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -20,7 +22,7 @@ import shoal.codec.member.Administration;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import shoal.verticles.cli.model.MemoryOptions;
+import shoal.verticles.config.Amounts;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -29,7 +31,9 @@ import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.swarm.MachineSettings;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.SavedSettings;
+import shoal.verticles.swarm.SettingNames;
 import shoal.verticles.swarm.SettingScope;
+import shoal.verticles.swarm.Variables;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -46,16 +50,8 @@ import tools.jackson.databind.node.ObjectNode;
             "       shoal config set KEY VALUE",
             "       shoal config unset KEY"
         },
-        footer = "%nKEY is memory, disk, threads, device, context, or a key of docs/operate/CONFIG.md.")
+        footer = "%nKEY is memory, disk, threads, device, context, keep-alive, or a key of docs/operate/CONFIG.md.")
 public final class ConfigCommand implements Callable<Integer> {
-    /** The settings that most people want, by their short names. They are always listed. */
-    private static final List<Map.Entry<String, String>> COMMON = List.of(
-            Map.entry("memory", "compute.memoryBytes"),
-            Map.entry("disk", "store.quotaBytes"),
-            Map.entry("threads", "compute.threads"),
-            Map.entry("device", "compute.device"),
-            Map.entry("context", "compute.contextLength"));
-
     private enum Action {
         LIST,
         GET,
@@ -70,7 +66,10 @@ public final class ConfigCommand implements Callable<Integer> {
             description = "list (the default), get, set or unset.")
     private Action action = Action.LIST;
 
-    @Parameters(index = "1..*", paramLabel = "KEY VALUE", description = "Sizes may end in K, M, G or T.")
+    @Parameters(
+            index = "1..*",
+            paramLabel = "KEY VALUE",
+            description = "A value may be written as 3G, 8GB, 50%%, 32k, 10m or off.")
     private List<String> words = List.of();
 
     @Option(names = "--all", description = "List every key, also those that have their defaults.")
@@ -87,7 +86,7 @@ public final class ConfigCommand implements Callable<Integer> {
     private @Nullable MachineStore machine;
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, InterruptedException {
         List<String> given = action == Action.SET && words.size() == 1
                 ? List.of(words.getFirst().split("=", 2))
                 : words;
@@ -102,7 +101,8 @@ public final class ConfigCommand implements Callable<Integer> {
                             + List.of("", " KEY", " KEY VALUE").get(wanted));
         }
         machine = store.findIfAny().orElse(null);
-        SavedSettings saved = SavedSettings.read(machine == null ? store.root() : machine.path());
+        SavedSettings saved =
+                SavedSettings.read(machine == null ? SavedSettings.whileAlone(store.root()) : machine.path());
         switch (action) {
             case LIST -> {
                 list(saved);
@@ -112,28 +112,29 @@ public final class ConfigCommand implements Callable<Integer> {
                 JsonNode value = value(saved, key(given.getFirst()));
                 System.out.println(value.isString() && !json ? value.asString() : value.toString());
             }
-            case SET -> set(saved, key(given.getFirst()), given.getLast());
-            case UNSET ->
-                change(
+            case SET -> {
+                return set(saved, key(given.getFirst()), given.getLast());
+            }
+            case UNSET -> {
+                return change(
                         saved,
                         saved.values().containsKey(given.getFirst()) ? given.getFirst() : key(given.getFirst()),
                         null);
+            }
         }
         return CommandLine.ExitCode.OK;
     }
 
     private String key(String typed) {
-        String key = Stream.concat(
-                        COMMON.stream()
-                                .filter(each -> each.getKey().equalsIgnoreCase(typed))
-                                .map(Map.Entry::getValue),
-                        defaults.keys().stream().filter(typed::equalsIgnoreCase))
+        String key = defaults.keys().stream()
+                .filter(SettingNames.key(typed)::equalsIgnoreCase)
                 .findFirst()
                 .orElseThrow(() -> new ProfileException("there is no setting '" + typed + "'."
                         + Suggestion.of(
                                 typed,
-                                Stream.concat(COMMON.stream().map(Map.Entry::getKey), keys())
-                                        .toList()) + " All are listed by: shoal config list --all"));
+                                Stream.concat(SettingNames.COMMON.stream().map(Map.Entry::getKey), keys())
+                                        .toList())
+                        + " All are listed by: shoal config list --all"));
         if (SettingScope.of(key) == SettingScope.DERIVED) {
             throw new ProfileException(key
                     + " follows from the options of shoal up and shoal join, and is no setting. See: shoal up --help");
@@ -157,20 +158,34 @@ public final class ConfigCommand implements Callable<Integer> {
     private JsonNode value(SavedSettings saved, String key) {
         return ofOwner().get(key) instanceof String signed
                 ? JsonMapper.shared().readTree(signed)
-                : saved.values().getOrDefault(key, defaults.value(key));
+                : own(saved).value(key);
+    }
+
+    private static ProfileReader own(SavedSettings saved) {
+        ProfileReader reader =
+                MachineSettings.defaults().storeDirectory(saved.file().resolveSibling("."));
+        Variables.ofProcess().applyAround(saved, reader);
+        return reader;
+    }
+
+    private String variable(SavedSettings saved, String key) {
+        return ofOwner().containsKey(key) ? "" : Variables.ofProcess().deciding(key, saved);
     }
 
     private void list(SavedSettings saved) {
         var keys = new LinkedHashSet<String>();
-        COMMON.forEach(each -> keys.add(each.getValue()));
-        keys().filter(key -> all || saved.values().containsKey(key) || ofOwner().containsKey(key))
+        SettingNames.COMMON.forEach(each -> keys.add(each.getValue()));
+        keys().filter(key -> all
+                        || !variable(saved, key).isEmpty()
+                        || saved.values().containsKey(key)
+                        || ofOwner().containsKey(key))
                 .forEach(keys::add);
         ObjectNode values = JsonMapper.shared().createObjectNode();
         var rows = new ArrayList<List<String>>(List.of(List.of("SETTING", "OF", "VALUE")));
         for (String key : keys) {
             JsonNode value = value(saved, key);
             values.set(key, value);
-            String alias = COMMON.stream()
+            String alias = SettingNames.COMMON.stream()
                     .filter(each -> each.getValue().equals(key))
                     .map(each -> " (" + each.getKey() + ")")
                     .collect(Collectors.joining());
@@ -178,7 +193,10 @@ public final class ConfigCommand implements Callable<Integer> {
             rows.add(List.of(
                     key + alias,
                     SettingScope.of(key).name().toLowerCase(Locale.ROOT),
-                    shown(key, value) + (isSet ? "" : " (default)")));
+                    shown(key, value)
+                            + (!variable(saved, key).isEmpty()
+                                    ? " (" + variable(saved, key) + ")"
+                                    : isSet ? "" : " (default)")));
         }
         System.out.println(
                 json
@@ -187,26 +205,23 @@ public final class ConfigCommand implements Callable<Integer> {
                                 + "\n\nA size or a count of 0 leaves it to Shoal. Change one with: shoal config set");
     }
 
-    private static boolean isSize(String key) {
-        return key.toLowerCase(Locale.ROOT).contains("bytes");
-    }
-
     /** As it can be typed again. */
     private static String shown(String key, JsonNode value) {
-        if (isSize(key) && value.isIntegralNumber() && value.canConvertToLong() && value.asLong() > 0) {
-            int power = Math.min(4, Long.numberOfTrailingZeros(value.asLong()) / 10);
-            return (value.asLong() >> 10 * power)
-                    + List.of("", "K", "M", "G", "T").get(power);
-        }
-        return value.isString() ? value.asString() : value.toString();
+        return ProfileReader.isSize(key) && value.isIntegralNumber() && value.canConvertToLong()
+                ? Amounts.sizeText(value.asLong())
+                : value.isString() ? value.asString() : value.toString();
     }
 
-    private void set(SavedSettings saved, String key, String typed) throws IOException {
-        JsonNode value = isSize(key) && !typed.strip().equals("0")
-                ? JsonNodeFactory.instance.numberNode(MemoryOptions.bytes(key, typed))
-                : defaults.parse(key, typed);
+    private int set(SavedSettings saved, String key, String typed) throws IOException, InterruptedException {
+        JsonNode value = MachineSettings.defaults()
+                .storeDirectory(saved.file().resolveSibling("."))
+                .set("config set", key, typed)
+                .value(key);
+        if (!ProfileReader.missingUnit(key, value).isEmpty()) {
+            throw new ProfileException(ProfileReader.missingUnit(key, value));
+        }
         // A service starts in another directory.
-        change(saved, key, ProfileReader.isPath(key) ? absolute(value) : value);
+        return change(saved, key, ProfileReader.isPath(key) ? absolute(value) : value);
     }
 
     private static JsonNode absolute(JsonNode paths) {
@@ -226,7 +241,8 @@ public final class ConfigCommand implements Callable<Integer> {
         new MachineSettings(store.root(), "", "", keys).checkKeys();
     }
 
-    private void change(SavedSettings saved, String key, @Nullable JsonNode value) throws IOException {
+    private int change(SavedSettings saved, String key, @Nullable JsonNode value)
+            throws IOException, InterruptedException {
         boolean isOfSwarm = SettingScope.of(key) == SettingScope.SWARM;
         MachineStore signer = machine != null
                         && isOfSwarm
@@ -251,15 +267,49 @@ public final class ConfigCommand implements Callable<Integer> {
             sign(signer, key, value == null ? defaults.value(key) : value);
         }
         changed.write();
+        JsonNode now = value(changed, key);
+        MachineStore stale = signer == null
+                        && machine != null
+                        && machine.isRunning()
+                        && !changed.equals(saved)
+                        && !holdsAtOnce(machine, key, now)
+                ? machine
+                : null;
         if (json) {
-            System.out.println(JsonMapper.shared().createObjectNode().set(key, value(changed, key)));
-            return;
+            System.out.println(JsonMapper.shared().createObjectNode().set(key, now));
+            return CommandLine.ExitCode.OK;
         }
-        System.out.println(key + " is " + shown(key, value(changed, key)) + ".");
-        if (signer == null && machine != null && machine.isRunning() && !changed.equals(saved)) {
+        String variable = variable(changed, key);
+        System.out.println(
+                key + " is " + shown(key, now) + (variable.isEmpty() ? "." : ", as long as " + variable + " is set."));
+        return stale == null ? CommandLine.ExitCode.OK : offerRestart(stale);
+    }
+
+    private static boolean holdsAtOnce(MachineStore running, String key, JsonNode value) {
+        try {
+            return running.give(Orders.order("setting").put("key", key).set("value", value))
+                    .path("holds")
+                    .asBoolean(false);
+        } catch (IOException olderOrStarting) {
+            return false;
+        }
+    }
+
+    private static int offerRestart(MachineStore running) throws IOException, InterruptedException {
+        if (new Background(running).options().isEmpty()) {
             System.out.println(
-                    "It holds from the next start: shoal down, then shoal " + machine.command() + " --background");
+                    "It holds from the next start: shoal down, then shoal " + running.command() + " --background");
+        } else if (System.console() instanceof Console console
+                && console.isTerminal()
+                && Objects.requireNonNullElse(
+                                console.readLine("It holds from the next start. Restart Shoal now? [Y/n] "), "n")
+                        .strip()
+                        .matches("(?i)|y|yes")) {
+            return RestartCommand.restart(running);
+        } else {
+            System.out.println("It holds from the next start: shoal restart");
         }
+        return CommandLine.ExitCode.OK;
     }
 
     /** The swarm's models load anew with it, on every machine that hears of it. */

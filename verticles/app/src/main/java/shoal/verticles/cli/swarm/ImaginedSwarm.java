@@ -44,7 +44,7 @@ import shoal.codec.pipeline.Privacy;
 import shoal.verticles.cli.machine.ModelNeeds;
 import shoal.verticles.cli.machine.SwarmCapacity;
 import shoal.verticles.cli.model.ContextOptions;
-import shoal.verticles.cli.model.MemoryOptions;
+import shoal.verticles.config.Amounts;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.config.ProfileException;
@@ -196,7 +196,7 @@ final class ImaginedSwarm {
             return value.asLong();
         }
         if (value.isString()) {
-            return MemoryOptions.bytes(what, value.asString());
+            return Amounts.bytes(what, value.asString());
         }
         throw new MalformedException(what + " is " + (value.isMissingNode() ? "missing" : value)
                 + ", it must be a number of bytes, or a text such as \"16G\"");

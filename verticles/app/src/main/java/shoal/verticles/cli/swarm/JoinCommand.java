@@ -133,7 +133,7 @@ public final class JoinCommand implements Callable<Integer> {
         if (Boolean.TRUE.equals(bringModels)) {
             new SwarmChange(settings.store()).bring();
         }
-        machineOptions.note().ifPresent(System.out::println);
+        machineOptions.tellSettings();
         if (machineOptions.isBackground()) {
             return machineOptions.startInBackground(settings, book, false)
                     ? CommandLine.ExitCode.OK

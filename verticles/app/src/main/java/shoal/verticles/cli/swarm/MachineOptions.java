@@ -13,8 +13,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
@@ -25,9 +25,10 @@ import picocli.CommandLine.Spec;
 import shoal.codec.base.NodeId;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.cli.model.MemoryOptions;
+import shoal.verticles.config.Amounts;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
@@ -41,6 +42,8 @@ import shoal.verticles.swarm.HomeNetwork;
 import shoal.verticles.swarm.MachineSettings;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.SavedSettings;
+import shoal.verticles.swarm.SettingNames;
+import shoal.verticles.swarm.Variables;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
 
@@ -139,7 +142,10 @@ final class MachineOptions {
             description = "Set a profile key for this run. shoal config set keeps one.")
     private List<String> assignments = List.of();
 
-    @Nullable String name() {
+    private List<String> notes = List.of();
+
+    @Nullable
+    String name() {
         return name;
     }
 
@@ -158,11 +164,13 @@ final class MachineOptions {
         SavedSettings before = SavedSettings.read(folder);
         SavedSettings saved = remembering(before, remembered);
         Consumer<ProfileReader> keys = reader -> {
-            saved.applyTo(reader);
+            Variables.ofProcess().applyAround(saved, reader);
             apply(reader);
         };
+        notes = Variables.ofProcess().notes(saved, command.equals(MachineStore.OWNER));
         var checked = new MachineSettings(folder, "shoal " + Version.number(), name == null ? hostName() : name, keys);
         checked.checkKeys();
+        notes = Stream.concat(notes.stream(), checked.doubts().stream()).toList();
 
         if (unattended) {
             HomeNetwork.await(checked, NETWORK_TIMEOUT);
@@ -184,14 +192,16 @@ final class MachineOptions {
     }
 
     /** The swarm that this machine owns, unless it is a member of another already. */
-    @Nullable MachineStore ownSwarm() throws IOException {
+    @Nullable
+    MachineStore ownSwarm() throws IOException {
         return membership() != null
                 ? null
                 : MachineStore.find(store, MachineStore.OWNER).orElse(null);
     }
 
     /** The swarm that this machine has joined. */
-    @Nullable MachineStore membership() throws IOException {
+    @Nullable
+    MachineStore membership() throws IOException {
         return MachineStore.find(store, MachineStore.MEMBER)
                 .filter(found -> !found.book().isOwner())
                 .orElse(null);
@@ -243,6 +253,8 @@ final class MachineOptions {
                 : Orders.process(folder).isPresent() ? "it runs already." : null;
         if (obstacle != null) {
             System.err.println("shoal: " + obstacle);
+        } else {
+            Background.noteStart(folder, spec.commandLine().getParseResult().originalArgs());
         }
         return obstacle == null;
     }
@@ -286,11 +298,14 @@ final class MachineOptions {
         return all;
     }
 
-    /** A line for the user if a setting will be gone at the next start. */
-    Optional<String> note() {
-        return assignments.isEmpty() || unattended
-                ? Optional.empty()
-                : Optional.of("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
+    /** Tells which variables hold, and that a setting will be gone at the next start. A start in the background repeats its machine's lines. */
+    void tellSettings() {
+        if (!background) {
+            notes.forEach(line -> System.out.println(TerminalSize.now().wrap(line)));
+        }
+        if (!assignments.isEmpty() && !unattended) {
+            System.out.println("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
+        }
     }
 
     private int freeApiPort(Profile.Api api, boolean isSaved) {
@@ -320,12 +335,15 @@ final class MachineOptions {
         RoleCommand.option(reader, "--public", "torrent.public", isPublic ? true : null);
         expertBytes(reader, expertBytes);
         RoleCommand.option(reader, "--hold-experts", "compute.holdExperts", holdExperts);
-        assignments.forEach(reader::set);
+        for (String assignment : assignments) {
+            String name = assignment.replaceFirst("(?s)=.*", "");
+            reader.set(SettingNames.key(name) + assignment.substring(name.length()));
+        }
     }
 
     static void expertBytes(ProfileReader reader, @Nullable String given) {
         if (given != null) {
-            reader.option("--expert-bytes", "compute.expertBytes", MemoryOptions.bytes("--expert-bytes", given));
+            reader.option("--expert-bytes", "compute.expertBytes", Amounts.bytes("--expert-bytes", given));
         }
     }
 

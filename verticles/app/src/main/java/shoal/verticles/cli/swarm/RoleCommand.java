@@ -12,7 +12,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.common.Version;
-import shoal.verticles.cli.model.MemoryOptions;
+import shoal.verticles.config.Amounts;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -254,7 +254,7 @@ public abstract class RoleCommand implements Callable<Integer> {
                 reader.option("--threads", "compute.threads", number("--threads", threads));
             }
             if (maxMemory != null) {
-                reader.option("--max-memory", "compute.memoryBytes", MemoryOptions.bytes("--max-memory", maxMemory));
+                reader.option("--max-memory", "compute.memoryBytes", Amounts.bytes("--max-memory", maxMemory));
             }
             MachineOptions.expertBytes(reader, expertBytes);
             option(reader, "--hold-experts", "compute.holdExperts", holdExperts);

@@ -2,6 +2,7 @@ package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -15,6 +16,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.service.UserService;
+import shoal.verticles.swarm.Variables;
 
 /** Has the operating system start this machine's swarm by itself. */
 @Command(
@@ -102,8 +104,22 @@ public final class ServiceCommand implements Callable<Integer> {
         service.requireUsable();
         DownCommand.end(machine);
         var background = new Background(machine);
-        System.out.println(
-                TerminalSize.now().wrap("The service is installed. " + service.install(background.command(options))));
+        Variables variables = Variables.ofProcess();
+        Map<String, String> given = variables.forService();
+        var said = new StringBuilder("The service is installed. ")
+                .append(service.install(background.command(options), given));
+        if (!given.isEmpty()) {
+            said.append(" It keeps this shell's ")
+                    .append(String.join(", ", given.keySet()))
+                    .append('.');
+        }
+        if (!variables.secrets().isEmpty()) {
+            said.append(" It does not get ")
+                    .append(String.join(", ", variables.secrets()))
+                    .append(
+                            ", since a service's file is no place for secrets. For the hub's token, run: hf auth login");
+        }
+        System.out.println(TerminalSize.now().wrap(said.toString()));
         return background.awaitStart(() -> true) ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
     }
 

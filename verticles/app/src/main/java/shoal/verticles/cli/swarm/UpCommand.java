@@ -169,7 +169,7 @@ public final class UpCommand implements Callable<Integer> {
             if (context != null && book.administration().hasActs()) {
                 new Administrator(book).configure("compute.contextLength", context.toString());
             }
-            machineOptions.note().ifPresent(System.out::println);
+            machineOptions.tellSettings();
             if (!machineOptions.isBackground()) {
                 run(settings, book, seeds);
                 return CommandLine.ExitCode.OK;

@@ -1,0 +1,51 @@
+package shoal.verticles.cli.machine;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import shoal.verticles.identity.LocalProof;
+import shoal.verticles.swarm.Orders;
+import shoal.verticles.swarm.Variables;
+import shoal.verticles.web.Tokens;
+import tools.jackson.databind.JsonNode;
+
+/** A pull runs in the machine, which has the variables of its own start. This brings it the shell's token, and tells what else differs. */
+final class PullHeaders {
+    private PullHeaders() {}
+
+    static Map<String, String> of(MachineStore machine, Map<String, String> shell, Consumer<String> notes)
+            throws IOException {
+        var headers = new HashMap<>(Map.of(LocalProof.HEADER, LocalProof.value()));
+        JsonNode there;
+        try {
+            there = machine.give(Orders.order("variables"));
+        } catch (IOException earlierVersion) {
+            return headers;
+        }
+        SortedMap<String, String> here = new Variables(shell).ofDownloads();
+        var differing = new ArrayList<String>();
+        for (Map.Entry<String, String> each : here.entrySet()) {
+            if (!there.path(each.getKey()).asString("").equals(each.getValue())) {
+                differing.add(each.getKey());
+            }
+        }
+        if (!differing.isEmpty()) {
+            notes.accept("Shoal was started without this shell's " + String.join(", ", differing)
+                    + ". To take them: shoal restart, or for a service shoal service install");
+        }
+        // The token is for the shell's hub, and must reach no other.
+        if (there.path("HF_ENDPOINT").asString("").equals(here.getOrDefault("HF_ENDPOINT", ""))) {
+            Stream.of("HF_TOKEN", "HUGGING_FACE_HUB_TOKEN")
+                    .filter(name -> !shell.getOrDefault(name, "").isBlank())
+                    .findFirst()
+                    .ifPresent(name -> headers.put(
+                            LocalProof.TOKEN_HEADER,
+                            Tokens.parse(shell.getOrDefault(name, "").strip(), name)));
+        }
+        return headers;
+    }
+}

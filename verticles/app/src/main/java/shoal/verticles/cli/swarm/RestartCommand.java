@@ -1,0 +1,38 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import shoal.verticles.cli.common.ExitCodes;
+import shoal.verticles.cli.machine.MachineStore;
+import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.SavedSettings;
+import shoal.verticles.swarm.Variables;
+
+/** Starts a machine in the background again, with the options of its last start. */
+@Command(
+        name = "restart",
+        description = "End Shoal on this machine and start it again, so that changed settings hold.",
+        mixinStandardHelpOptions = true)
+public final class RestartCommand implements Callable<Integer> {
+    @Mixin
+    private final SwarmStoreOption store = new SwarmStoreOption();
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        return restart(store.find());
+    }
+
+    /** Settings that would keep the machine from starting do not end it. */
+    static int restart(MachineStore machine) throws IOException, InterruptedException {
+        machine.requireRunning();
+        SavedSettings saved = SavedSettings.read(machine.path());
+        new MachineSettings(
+                        machine.path(), "", "", reader -> Variables.ofProcess().applyAround(saved, reader))
+                .checkKeys();
+        return new Background(machine).restart() ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
+    }
+}
