@@ -36,7 +36,8 @@ final class OneShoalIT {
         program.environment("SHOAL_STORE", "");
         program.environment("HF_ENDPOINT", hub.endpoint());
         program.environment("HF_HUB_OFFLINE", "0");
-        program.environment("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1");
+        program.environment("HF_HUB_DISABLE_IMPLICIT_TOKEN", "0");
+        program.environment("HF_TOKEN", "");
     }
 
     @AfterEach

@@ -1,0 +1,82 @@
+package shoal.verticles.models;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import io.vertx.core.Vertx;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.store.ShardStore;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.List;
+import java.io.IOException;
+import java.util.HashMap;
+import java.nio.file.Files;
+import shoal.verticles.bus.CommandBus;
+import shoal.codec.member.Charter;
+import shoal.codec.metainfo.BlockHasher;
+import org.junit.jupiter.api.AfterEach;
+/** What a removal deletes outside the store. */
+class ModelDiskTest {
+    private static final Path MODEL =
+            Path.of(System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf");
+
+    @TempDir
+    Path directory;
+
+    private final Vertx vertx = Vertx.vertx();
+    private final CommandBus bus = CommandBus.install(vertx);
+    private final Map<String, ShardStore> stores = new HashMap<>();
+
+    @AfterEach
+    void close() throws IOException {
+        for (ShardStore store : stores.values()) {
+            store.close();
+        }
+        vertx.close().await();
+    }
+
+    @Test
+    void aDownloadOfUpStaysUntilTheLastStoreHasRemovedIt() throws IOException {
+        Path file = written("default/web/0123456789abcdef/m.gguf");
+        ModelDisk first = disk("first", "hf");
+        ModelDisk second = disk("second", "hf");
+        first.serve("m", "m.gguf", List.of(file));
+        second.serve("m", "m.gguf", List.of(file));
+
+        first.free(first.claims().getFirst());
+        assertTrue(Files.exists(file));
+        second.free(second.claims().getFirst());
+        assertFalse(Files.exists(file));
+    }
+
+    @Test
+    void aConversionIsDeletedAlsoByAStartWithAnotherCache() throws IOException {
+        Path file = written("big/assets/shoal/out/original-2.0123456789abcdef/out.gguf");
+        disk("store", "big").serve("out", "out.gguf", List.of(file));
+
+        ModelDisk later = disk("store", "home");
+        later.free(later.claims().getFirst());
+
+        assertFalse(Files.exists(file));
+    }
+
+    private Path written(String path) throws IOException {
+        Files.createDirectories(directory.resolve(path).getParent());
+        return Files.copy(MODEL, directory.resolve(path)).toRealPath();
+    }
+
+    private ModelDisk disk(String name, String cache) throws IOException {
+        Path store = directory.resolve(name);
+        if (!stores.containsKey(name)) {
+            SwarmBook.found(store, new Charter(name, name, false, List.of(), List.of(), List.of(), 0), name);
+            stores.put(name, ShardStore.open(SwarmBook.files(store), BlockHasher.plain()));
+        }
+        return new ModelDisk(
+                stores.get(name),
+                bus,
+                SwarmBook.open(store).orElseThrow().models(),
+                Map.of("HF_HOME", directory.resolve(cache).toString(), "SHOAL_STORE", directory.resolve("default").toString()));
+    }
+}
