@@ -21,14 +21,23 @@ final class GgufChoice {
     /** Vision projectors and importance matrices are GGUF files too, but no models. */
     private static final Pattern NO_MODEL = Pattern.compile("(?i).*mmproj.*|imatrix.*|.*\\.imatrix\\.gguf|\\..*");
 
+    private static final String DRAFT_KIND = "(mtp|eagle|dflash|dspark)\\d?";
+
+    /** The heads that draft tokens for a model lie beside it, in the same types. Their file or folder begins with their kind. */
+    private static final Pattern DRAFT = Pattern.compile("(?i)(.*/)?" + DRAFT_KIND + "([-_.][^/]*|/.*)");
+
+    /** Elsewhere in a name the word may also mark a whole model that has such a head, so it counts only beside others. */
+    private static final Pattern MAYBE_DRAFT = Pattern.compile("(?i).*[-_.]" + DRAFT_KIND + "[-_.].*");
+
     private static final Pattern PART = Pattern.compile("-\\d{5}(-of-\\d{5}\\.gguf)$");
     private static final int MAX_LISTED = 40;
 
+    private final List<String> files;
     private final List<String> models;
 
     GgufChoice(Collection<String> paths) {
         Set<String> all = Set.copyOf(paths);
-        models = paths.stream()
+        files = paths.stream()
                 .filter(path ->
                         isGguf(path) && !NO_MODEL.matcher(fileName(path)).matches())
                 // Some publishers offer one model both whole and in parts.
@@ -36,6 +45,12 @@ final class GgufChoice {
                 .distinct()
                 .sorted()
                 .toList();
+        List<String> whole =
+                files.stream().filter(DRAFT.asMatchPredicate().negate()).toList();
+        List<String> plain = whole.stream()
+                .filter(path -> !MAYBE_DRAFT.matcher(fileName(path)).matches())
+                .toList();
+        models = plain.isEmpty() ? whole : plain;
     }
 
     static boolean isGguf(String path) {
@@ -68,7 +83,7 @@ final class GgufChoice {
         }
         String file = firstPart(tag);
         return Stream.of(
-                        where(path -> path.equals(file)),
+                        files.stream().filter(file::equals).toList(),
                         quantisedAs(normalised(tag)),
                         quantisedAs("UD-" + normalised(tag)),
                         where(path -> fileName(path).equalsIgnoreCase(file)))

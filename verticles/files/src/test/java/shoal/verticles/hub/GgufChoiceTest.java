@@ -22,6 +22,14 @@ class GgufChoiceTest {
             Q8_0/m-00001-of-00002 Q8_0/m-00002-of-00002 | Q8_0 | Q8_0/m-00001-of-00002
             m-q8_0 m-q8_0-00001-of-00002 m-q8_0-00002-of-00002 | Q8_0 | m-q8_0
             x/a x/b                                  | b.gguf  | x/b
+            m-MXFP4 eagle3-m-Q8_0 eagle3-m-BF16      | ''      | m-MXFP4
+            m-Q8_0 m-Q4_K_M MTP/mtp-m-Q8_0           | Q8_0    | m-Q8_0
+            m-Q8_0 m-Q4_K_M MTP/m-Q8_0-MTP           | ''      | m-Q4_K_M
+            m-Q8_0 dflash-m-Q8_0 dspark-m-Q8_0       | Q8_0    | m-Q8_0
+            m-Q8_0 m-DFlash2-Q8_0 m-Q8_0-mtp         | Q8_0    | m-Q8_0
+            m-Q8_0 mtp-m-Q4_K_M                      | Q4_K_M  | ''
+            m-MTP-Q4_K_M m-MTP-Q8_0 mtp-m-Q8_0       | Q8_0    | m-MTP-Q8_0
+            m-Q8_0 mtp-m-Q8_0                        | mtp-m-Q8_0.gguf | mtp-m-Q8_0
             m-Q4_K_M                                 | Q4      | ''
             """)
     void findsTheQuantisationAsPublishersNameIt(String files, String tag, String expected) {
