@@ -57,7 +57,7 @@ def faults(shoal, entries, name):
 def main(file, *shoal):
     lines = Path(file).read_text(encoding="utf-8").splitlines()
     rows = [line.split() for line in lines if line.strip() and not line.startswith("#")]
-    entries = {name.rstrip("*"): facts for name, *facts in rows}
+    entries = {name.rstrip("*"): facts for name, *facts in rows if "=" not in facts[-1]}
     failed = False
     for name in entries:
         found = list(faults(shoal, entries, name))

@@ -749,7 +749,8 @@ class HouseTest {
         may("verticles.cli.machine", "verticles.inferencestage");
         may("verticles.swarm", "codec.gguf");
         may("verticles.inferencestage", "bridge.make");
-        may("verticles.api", "verticles.hub");
+        List.of("api", "api.routing", "coordinator.model").forEach(user -> may("verticles." + user, "verticles.hub"));
+        may("verticles.cli.model", "verticles.api.ollama");
         may("verticles.cli.model", "verticles.cli.machine", "verticles.membership");
         may("verticles.cli.swarm", "verticles.cli.machine");
         may("verticles.cli.common", "bridge.kernel");

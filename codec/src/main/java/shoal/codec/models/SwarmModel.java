@@ -18,6 +18,7 @@ import shoal.codec.wire.ModelPreset;
  * @param projector null if it has none, or a coordinator finds it at a bootstrap
  * @param facts from its header; null while this machine does not know them
  * @param kept whether {@code up} has named it, so that it is loaded from the start and has no keep-alive
+ * @param source as {@link ModelEntry#source}
  */
 public record SwarmModel(
         String file,
@@ -27,8 +28,21 @@ public record SwarmModel(
 
         @Nullable ModelFacts facts,
         Instant modified,
-        boolean kept)
+        boolean kept,
+        String source)
         implements ModelName.Named {
+    /** One that is no copy. */
+    public SwarmModel(
+            String file,
+            ModelPreset preset,
+            Frame.@Nullable FileEntry weights,
+            Frame.@Nullable FileEntry projector,
+            @Nullable ModelFacts facts,
+            Instant modified,
+            boolean kept) {
+        this(file, preset, weights, projector, facts, modified, kept, ModelList.nameOf(file, preset));
+    }
+
     /** What its coordinators call it. A set of parts goes by its joined name. */
     public String servedFile() {
         return Objects.requireNonNullElse(SplitSet.joinedName(file), file);

@@ -91,6 +91,13 @@ public record ModelPreset(
         return new ModelPreset(names, system, messages, parameters, stop, source);
     }
 
+    /** This one, with these parameters where it has none of the name. */
+    public ModelPreset over(Map<String, Double> defaults) {
+        var merged = new TreeMap<>(defaults);
+        merged.putAll(parameters);
+        return new ModelPreset(names, system, messages, merged, stop, chatTemplate);
+    }
+
     /** Whether a coordinator without it would answer otherwise. */
     public boolean changesAnswers() {
         return !equals(named(names));

@@ -243,4 +243,13 @@ final class NamesTest {
                 shown.path("parameters").asString().endsWith("presence_penalty 1.5\nseed 7\nstop \"User:\""),
                 shown::toString);
     }
+
+    @Test
+    void theCataloguesSamplingIsAppliedAndShown() {
+        presets = Map.of(FILE, ModelPreset.named(List.of("qwen3.5:9b")).over(Map.of("top_k", 3.0)));
+        String shown = show("qwen3.5:9b").body.path("parameters").asString();
+        assertTrue(shown.endsWith("presence_penalty 1.5\ntemperature 1\ntop_k 3\ntop_p 0.95"), shown);
+        ask("localhost", "/v1/completions", "{\"prompt\":\"a\"}");
+        assertEquals(1.5f, started.sampling().penalties().presence());
+    }
 }

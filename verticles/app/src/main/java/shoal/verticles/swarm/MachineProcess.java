@@ -99,9 +99,10 @@ final class MachineProcess implements AutoCloseable {
                 ? new ModelOrigin(
                         new Frame.FileEntry(file.infoHash(), file.piecesRoot(), model.servedFile(), file.size()),
                         model.projector(),
-                        0)
+                        0,
+                        model.source())
                 : new ModelOrigin(
-                        null, null, book.isOwner() ? 0 : book.roster().charter().modelBytes());
+                        null, null, book.isOwner() ? 0 : book.roster().charter().modelBytes(), model.source());
         return new Coordination(
                 profile,
                 model.preset(),
@@ -210,7 +211,8 @@ final class MachineProcess implements AutoCloseable {
     }
 
     /** The page's address, or null on a machine that may not ask. */
-    @Nullable String page() {
+    @Nullable
+    String page() {
         String api = started().api();
         return api == null ? null : api.substring(0, api.lastIndexOf('/'));
     }

@@ -7,10 +7,17 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -18,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.swarm.Orders;
+import tools.jackson.databind.json.JsonMapper;
 
 /** People type commands in whichever folder they are, with the names that Shoal has shown them. */
 @Tag("slow")
@@ -89,6 +97,35 @@ final class OneShoalIT {
         hub.files.put("tales.gguf", variant(4));
         assertTrue(run("ann", "pull", PUBLISHED).contains("replaces"));
         assertTrue(run("ann", "show", PUBLISHED, "--json").contains("\"size\":" + variant(4).length));
+    }
+
+    @Test
+    void aCopySamplesAsTheCatalogueSaysOfItsOriginal() throws Exception {
+        stayOnLoopback("ann");
+        Path known = Files.write(directory.resolve("Qwen3-8B-Q8_0.gguf"), variant(1));
+        Matcher api = Pattern.compile("http://\\S+/v1").matcher(run("ann", "pull", known.toString()));
+        assertTrue(api.find());
+        run("ann", "cp", "Qwen3-8B-Q8_0.gguf", "mine");
+
+        var texts = new ArrayList<String>();
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            for (String sampling :
+                    List.of("", ",'temperature':0.6,'top_k':20,'top_p':0.95", ",'temperature':1,'top_k':0,'top_p':1")) {
+                String body = ("{'model':'mine','prompt':'Once','seed':5,'max_tokens':60" + sampling + "}")
+                        .replace('\'', '"');
+                HttpRequest request = HttpRequest.newBuilder(URI.create(api.group() + "/completions"))
+                        .header("Content-Type", "application/json")
+                        .POST(HttpRequest.BodyPublishers.ofString(body))
+                        .build();
+                texts.add(JsonMapper.shared()
+                        .readTree(http.send(request, HttpResponse.BodyHandlers.ofString())
+                                .body())
+                        .at("/choices/0/text")
+                        .asString());
+            }
+        }
+        assertEquals(texts.get(1), texts.get(0));
+        assertNotEquals(texts.get(2), texts.get(0));
     }
 
     @Test

@@ -7,24 +7,33 @@ import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.ToIntFunction;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
 import shoal.codec.base.LinkText;
 import shoal.codec.draft.SiblingSize;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Suggestion;
 
 /** The short names of well-known models, as Ollama spells them, and their repositories on the hub. */
 public final class Catalogue {
     private static final int NEAREST = 3;
+    private static final String PUBLISHER = "([a-z-]+_|meta-)?";
+    private static final String FILE_END = "(-ud)?([-.]\\w+)?(-\\d{5}-of-\\d{5})?([-.]vocabulary)?\\.gguf$";
 
     private static final Pattern SHORT_NAME =
             Pattern.compile("[a-z][\\w.-]{0,63}(:[\\w.-]{0,63})?(?<!\\.gguf|\\.safetensors)");
-    private static final List<Entry> ENTRIES = read();
+    private static final List<Entry> ENTRIES = rows(false).map(Catalogue::entry).toList();
+
+    /** By family. */
+    static final Map<String, Map<String, Double>> SAMPLING =
+            rows(true).collect(Collectors.toMap(columns -> columns[0], Catalogue::parameters));
 
     /**
      * @param isDefault whether its family's name alone means it
@@ -60,10 +69,17 @@ public final class Catalogue {
 
         /** Whether a short name, an address or a file's name means this model, in any type. */
         public boolean isMeantBy(String text) {
-            String model = lower(source).replaceAll(".*/|(-gguf)?(:.*)?$", "");
-            return Pattern.compile("(^|/)" + Pattern.quote(model) + "(-gguf)?($|[:/]|([-.]\\w+)?\\.gguf$)")
-                    .matcher(lower(expand(text)))
-                    .find();
+            return isAt(lower(expand(text)));
+        }
+
+        /** Those who quantise a model may put its publisher before its name. */
+        private boolean isAt(String address) {
+            String model = lower(source).replaceAll(".*/" + PUBLISHER + "|(-gguf)?(:.*)?$", "");
+            return address.contains(model)
+                    && Pattern.compile("(^|[/\\\\])" + PUBLISHER + Pattern.quote(model) + "(-gguf)?($|[:/]|" + FILE_END
+                                    + ")")
+                            .matcher(address)
+                            .find();
         }
     }
 
@@ -95,6 +111,20 @@ public final class Catalogue {
             }
         }
         return null;
+    }
+
+    /**
+     * The preset, with the publisher's sampling for the parameters that it does not set itself.
+     *
+     * @param source what the model was pulled or named as: a short name, an address or a file's name
+     */
+    public static ModelPreset withSampling(ModelPreset preset, String source) {
+        String address = lower(expand(source));
+        return preset.over(ENTRIES.stream()
+                .filter(entry -> entry.isAt(address))
+                .findFirst()
+                .map(entry -> SAMPLING.get(entry.family()))
+                .orElse(Map.of()));
     }
 
     /** The address of a short name, which may end in a type as {@code qwen3:8b-q8_0} does. Any other text stays as it is. */
@@ -164,13 +194,13 @@ public final class Catalogue {
         return lower(name).replaceAll("[-_]", "");
     }
 
-    private static List<Entry> read() {
+    private static Stream<String[]> rows(boolean ofSampling) {
         try (InputStream in = Objects.requireNonNull(Catalogue.class.getResourceAsStream("/hub/catalogue.txt"))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .filter(line -> !line.isBlank() && !line.startsWith("#"))
-                    .map(line -> entry(line.split(" +", -1)))
-                    .toList();
+                    .filter(line -> line.contains("=") == ofSampling)
+                    .map(line -> line.split(" +", -1));
         } catch (IOException unreadable) {
             throw new UncheckedIOException(unreadable);
         }
@@ -187,5 +217,12 @@ public final class Catalogue {
                 embeds,
                 columns[4],
                 columns.length > 6 ? columns[6] : null);
+    }
+
+    private static Map<String, Double> parameters(String[] columns) {
+        return Stream.of(columns)
+                .skip(2)
+                .map(column -> column.split("=", 2))
+                .collect(Collectors.toMap(pair -> pair[0], pair -> Double.valueOf(pair[1])));
     }
 }

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.make.RandomBlocks;
+import shoal.codec.wire.ModelPreset;
 
 class CatalogueTest {
     @Test
@@ -80,5 +82,49 @@ class CatalogueTest {
     void aDraftIsFoundByAnyNameOfItsModel(String source, long megabytes, @Nullable String expected) {
         Catalogue.Entry draft = Catalogue.draftFor(source, megabytes * 1_000_000);
         assertEquals(expected, draft == null ? null : draft.name());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "qwen3:8b, 0.6",
+        "Qwen3:latest, 0.6",
+        "qwen3:8b-q8_0, 0.6",
+        "hf.co/Qwen/Qwen3-8B-GGUF:Q4_K_M, 0.6",
+        "hf.co/bartowski/Qwen_Qwen3-8B-GGUF, 0.6",
+        "https://hub.example/unsloth/Qwen3-8B-GGUF/resolve/main/x.gguf, 0.6",
+        "Qwen3-8B-UD-Q4_K_XL.gguf, 0.6",
+        "Qwen3-8B-Q4_K_M-vocabulary.gguf, 0.6",
+        "C:\\models\\Qwen3-Coder-480B-A35B-Instruct-Q4_K_M-00001-of-00006.gguf, 0.7",
+        "hf.co/unsloth/gemma-3-27b-it-GGUF, 1",
+        "hf.co/meta-llama/Llama-3.1-8B-Instruct, 0.6",
+        "hf.co/me/Qwen3-8B-Storyteller-GGUF,",
+        "my-Qwen3-8B.gguf,",
+        "smollm2:135m,",
+        "'',"
+    })
+    void eachNameOfAModelHasItsPublishersSampling(String source, @Nullable Double temperature) {
+        assertEquals(
+                temperature,
+                Catalogue.withSampling(ModelPreset.NONE, source).parameters().get("temperature"));
+    }
+
+    @Test
+    void aModelsOwnParametersComeBeforeThePublishers() {
+        ModelPreset own = ModelPreset.named(List.of("mine")).over(Map.of("top_k", 3.0));
+        assertEquals(own.over(Map.of("temperature", 0.6, "top_p", 0.95)), Catalogue.withSampling(own, "qwen3:8b"));
+    }
+
+    @Test
+    void eachFamilysSamplingCanBeAppliedAndReachesAllItsEntries() {
+        Catalogue.SAMPLING.forEach((family, values) -> {
+            assertNotNull(Catalogue.find(family), family);
+            values.forEach((name, value) -> assertTrue(ModelPreset.takes(name, value), family + " " + name));
+        });
+        for (Catalogue.Entry entry : Catalogue.entries()) {
+            assertEquals(
+                    Catalogue.SAMPLING.getOrDefault(entry.family(), Map.of()),
+                    Catalogue.withSampling(ModelPreset.NONE, entry.name()).parameters(),
+                    entry.name());
+        }
     }
 }

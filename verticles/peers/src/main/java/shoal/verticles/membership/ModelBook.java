@@ -76,7 +76,8 @@ public final class ModelBook {
                 files == null ? null : files.projector(),
                 facts(entry),
                 entry.stamp() == 0 ? opened : Instant.ofEpochMilli(entry.stamp()),
-                isKept);
+                isKept,
+                entry.source());
     }
 
     /** The weights of those that generate text. */

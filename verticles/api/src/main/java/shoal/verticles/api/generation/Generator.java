@@ -14,6 +14,7 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
@@ -51,9 +52,10 @@ public final class Generator {
     public ModelRouter.Route route(BiFunction<ObjectNode, Warnings, Translation> translator) {
         return (request, body, model) -> {
             boolean receipt = Fields.flag(body, "receipt");
+            ModelPreset preset = models.pictures().presetOf(model);
             return bodies.checked(request, body)
                     .compose(warnings -> bodies.onWorker(
-                                    () -> translator.apply(ModelJson.withDefaults(model, body), warnings))
+                                    () -> translator.apply(ModelJson.withDefaults(preset, body), warnings))
                             .compose(wanted -> generate(request, model, wanted, warnings, receipt)));
         };
     }

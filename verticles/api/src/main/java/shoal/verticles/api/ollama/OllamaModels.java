@@ -78,12 +78,12 @@ record OllamaModels(Pictures pictures) {
     }
 
     /** One a line, as in a Modelfile. */
-    private static String parameters(ModelCard card) {
+    private String parameters(ModelCard card) {
         var lines = new StringJoiner("\n");
         if (!card.preset().parameters().containsKey("num_ctx")) {
             lines.add("num_ctx " + card.facts().contextLength());
         }
-        card.preset()
+        pictures.presetOf(card)
                 .parameters()
                 .forEach((name, value) -> lines.add(name + " "
                         + BigDecimal.valueOf(value).stripTrailingZeros().toPlainString()));

@@ -7,6 +7,7 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.Replies;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -73,8 +74,8 @@ public final class ModelJson {
     }
 
     /** Gives a request the sampling parameters of the preset that the coordinator does not apply itself. */
-    public static ObjectNode withDefaults(ModelCard model, ObjectNode body) {
-        model.preset().otherSampling().forEach((field, value) -> {
+    public static ObjectNode withDefaults(ModelPreset preset, ObjectNode body) {
+        preset.otherSampling().forEach((field, value) -> {
             if (!body.hasNonNull(field)) {
                 body.set(
                         field,

@@ -21,6 +21,7 @@ import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.hub.Catalogue;
 
 /** The picture of the swarm, as the HTTP routes read it. One event loop. */
 public final class Pictures {
@@ -97,6 +98,12 @@ public final class Pictures {
     /** By the picture that was read last. */
     public Optional<SwarmModel> stored(String file) {
         return inventory.model(file);
+    }
+
+    /** The model's preset, over the sampling that the catalogue has for it. */
+    public ModelPreset presetOf(ModelCard model) {
+        return Catalogue.withSampling(
+                model.preset(), stored(model.file()).map(SwarmModel::source).orElse(model.file()));
     }
 
     /** Empty for a role. */

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
+import shoal.codec.base.ModelName;
 import shoal.codec.base.WebAddress;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
@@ -19,6 +20,7 @@ import shoal.verticles.cli.machine.ListedModel;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Links;
+import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
@@ -123,8 +125,16 @@ public final class Models {
         return mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
     }
 
-    /** As {@link ModelResolver#preset}. */
+    /** What a command that computes the model itself applies: its own preset, over the catalogue's sampling. */
     public static ModelPreset preset(String name, Map<String, String> environment) throws IOException {
+        String source = !Links.isMeant(name) && ofSwarm(name, environment) instanceof ListedModel listed
+                ? listed.entry().source()
+                : ModelName.withoutSecrets(name);
+        return Catalogue.withSampling(ownPreset(name, environment), source);
+    }
+
+    /** As {@link ModelResolver#preset}. */
+    public static ModelPreset ownPreset(String name, Map<String, String> environment) throws IOException {
         if (Links.isMeant(name) || WebAddress.isMeant(name) || stored(name, environment) != null) {
             return ModelPreset.NONE;
         }

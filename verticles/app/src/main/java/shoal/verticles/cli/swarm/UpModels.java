@@ -63,7 +63,7 @@ final class UpModels {
         for (String name : names) {
             files.add(find(name));
             String file = seededName(files.getLast());
-            given.put(file, Models.preset(name, System.getenv()).withNames(UpPresets.names(name, file)));
+            given.put(file, Models.ownPreset(name, System.getenv()).withNames(UpPresets.names(name, file)));
             Path projector = projectorOptions.find(name, files.getLast());
             if (projector != null) {
                 projectors.put(files.getLast(), projector);

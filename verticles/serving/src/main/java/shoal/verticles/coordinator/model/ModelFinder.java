@@ -5,6 +5,7 @@ import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +25,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
+import shoal.verticles.hub.Catalogue;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.GgufListing;
 
@@ -37,6 +39,7 @@ public final class ModelFinder {
     private final CommandBus bus;
     private final Profile profile;
     private final ModelPreset preset;
+    private final @Nullable String source;
     private final Frame.@Nullable FileEntry given;
 
     /** The name or hash of the model at a bootstrap; null for the only one there. */
@@ -47,6 +50,7 @@ public final class ModelFinder {
     public ModelFinder(
             Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, ModelOrigin origin) {
         given = origin.weights();
+        source = origin.source();
 
         this.preset = preset;
         this.vertx = vertx;
@@ -161,6 +165,7 @@ public final class ModelFinder {
                 file.size(),
                 null);
         int stages = profile.coordinator().nodes();
+        ModelPreset served = Catalogue.withSampling(preset, Objects.requireNonNullElse(source, file.name()));
         return bus.ask(Addresses.FETCH, wish)
                 .compose(fetched -> vertx.executeBlocking(() -> isCut
                         ? Model.cut(
@@ -169,8 +174,8 @@ public final class ModelFinder {
                                 fetched.piecesRoot(),
                                 new InfoHash(file.infoHash()),
                                 stages,
-                                preset)
-                        : Model.read(fetched.path(), preset)));
+                                served)
+                        : Model.read(fetched.path(), served)));
     }
 
     /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */

@@ -7,8 +7,13 @@ import shoal.codec.wire.Frame;
  * What a machine knows of its coordinator's model. What is null is looked for at the bootstraps, as the profile says.
  *
  * @param rosterBytes the size of the models in a member's roster; 0 for any other coordinator
+ * @param source what the model was pulled or named as; null where only its file has a name
  */
-public record ModelOrigin(Frame.@Nullable FileEntry weights, Frame.@Nullable FileEntry projector, long rosterBytes) {
+public record ModelOrigin(
+        Frame.@Nullable FileEntry weights,
+        Frame.@Nullable FileEntry projector,
+        long rosterBytes,
+        @Nullable String source) {
 
-    public static final ModelOrigin BOOTSTRAP = new ModelOrigin(null, null, 0);
+    public static final ModelOrigin BOOTSTRAP = new ModelOrigin(null, null, 0, null);
 }
