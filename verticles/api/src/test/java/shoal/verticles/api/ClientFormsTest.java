@@ -7,6 +7,7 @@ import static shoal.verticles.api.ScriptedCoordinator.json;
 
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -19,6 +20,8 @@ import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
@@ -252,5 +255,18 @@ final class ClientFormsTest {
         var start =
                 (Local.StartGeneration) ask(CHAT, ASKED, ",'top_k':-1").asked().getFirst();
         assertEquals(0, start.chosen().applyTo(start.sampling()).topK());
+    }
+
+    @Test
+    void ollamasDefaultsComeLastAndOnItsRoutesAlone() {
+        var ofModel = new SamplingValues(Map.of(SamplingValues.Setting.TEMP, 0.6f));
+        Function<Outcome, List<Number>> applied = outcome -> {
+            var start = (Local.StartGeneration) outcome.asked().getFirst();
+            Sampling sampling = start.chosen().over(ofModel).applyTo(start.sampling());
+            return List.of(start.sampling().temperature(), sampling.temperature(), sampling.topK(), sampling.topP());
+        };
+        assertEquals(List.of(0.8f, 0.6f, 40, 0.9f), applied.apply(ask("/api/chat", ASKED, "")));
+        assertEquals(List.of(0.8f, 0.6f, 0, 0.9f), applied.apply(ask("/api/chat", ASKED, ",'options':{'top_k':0}")));
+        assertEquals(List.of(1f, 0.6f, 0, 1f), applied.apply(ask(CHAT, ASKED, "")));
     }
 }

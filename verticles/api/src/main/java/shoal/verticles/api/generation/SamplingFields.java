@@ -30,8 +30,8 @@ final class SamplingFields {
         try {
             return new Sampling(
                     number(body, "temperature", number(body, "default_temperature", 1, 0, 2), 0, 2),
-                    Math.max(0, whole(body, "top_k", 0, -1, Sampling.MAX_TOP_K)), // vLLM's -1 is off too.
-                    number(body, "top_p", 1, 0, 1),
+                    topK(body, "top_k", topK(body, "default_top_k", 0)),
+                    number(body, "top_p", number(body, "default_top_p", 1, 0, 1), 0, 1),
                     number(body, "min_p", 0, 0, 1),
                     number(body, "typical_p", 1, 0, 1),
                     new Sampling.Penalties(
@@ -74,6 +74,11 @@ final class SamplingFields {
             }
         }
         return new SamplingValues(values);
+    }
+
+    /** vLLM's -1 is off too. */
+    private static int topK(ObjectNode body, String name, int otherwise) {
+        return Math.max(0, whole(body, name, otherwise, -1, Sampling.MAX_TOP_K));
     }
 
     private static String field(Setting setting) {

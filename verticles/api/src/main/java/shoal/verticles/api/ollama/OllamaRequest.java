@@ -136,7 +136,8 @@ final class OllamaRequest {
                 options instanceof ObjectNode given
                         ? Replies.object().setAll(body).setAll(given)
                         : body);
-        ObjectNode json = chat.json().put("stream", !isGiven(body.path("stream")) || flag(body, "stream"));
+        ObjectNode json =
+                OllamaDefaults.addTo(chat.json()).put("stream", !isGiven(body.path("stream")) || flag(body, "stream"));
         json.put(
                 "max_tokens",
                 options.path("num_predict").asInt(0) == FILL_CONTEXT
