@@ -13,6 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.verticles.api.ollama.OllamaDefaults;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.SwarmModels;
@@ -76,7 +77,8 @@ public final class RunCommand implements Callable<Integer> {
                 .anyMatch(each -> each.asString().equals("embedding"))) {
             return embed(swarm, fields, prompt);
         }
-        var conversation = new SwarmConversation(swarm.page(), fields.deepCopy().put("max_tokens", tokens), out, json);
+        var conversation = new SwarmConversation(
+                swarm.page(), OllamaDefaults.addTo(fields.deepCopy()).put("max_tokens", tokens), out, json);
         if (verbose) {
             conversation.tellSpeeds();
         }
