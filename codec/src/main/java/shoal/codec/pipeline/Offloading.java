@@ -20,6 +20,22 @@ public record Offloading(long bytes, double speedup) {
                 .orElse(NONE);
     }
 
+    /**
+     * Of a node's layers, those that lie on its GPU. Only ggml's devices state how much fits. One of OpenCL or CUDA is in use if the node's
+     * kernels have its name.
+     *
+     * @param takenBytes by the layers of other models
+     */
+    public static long bytesOnGpu(
+            List<Result.ComputeDevice> devices, String kernels, long takenBytes, long layerBytes) {
+        Offloading gpu = devices.stream()
+                .filter(device -> device.layerBytes() == 0 && kernels.startsWith(device.id() + " "))
+                .map(device -> new Offloading(device.memoryBytes(), 1))
+                .findFirst()
+                .orElseGet(() -> of(devices));
+        return Math.min(layerBytes, gpu.less(takenBytes).bytes);
+    }
+
     /** @param takenBytes by other layers */
     public Offloading less(long takenBytes) {
         return new Offloading(Math.max(0, bytes - takenBytes), speedup);

@@ -19,6 +19,7 @@ import shoal.codec.wire.Duty;
  * @param facts null until it has found the model. The chat template does not travel
  * @param trouble why no pipeline stands, as a sentence; else empty
  * @param takesJobs whether its version lets other machines own their answers
+ * @param gpuBytes of the model's size, on the GPUs of its pipeline. A {@link Report} carries them apart from the card
  */
 public record CoordinatorCard(
         NodeId coordinator,
@@ -27,7 +28,23 @@ public record CoordinatorCard(
         Duty duty,
         boolean leads,
         String trouble,
-        boolean takesJobs) {
+        boolean takesJobs,
+        long gpuBytes) {
+    public CoordinatorCard(
+            NodeId coordinator,
+            String file,
+            @Nullable ModelFacts facts,
+            Duty duty,
+            boolean leads,
+            String trouble,
+            boolean takesJobs) {
+        this(coordinator, file, facts, duty, leads, trouble, takesJobs, 0);
+    }
+
+    public CoordinatorCard withGpuBytes(long bytes) {
+        return new CoordinatorCard(coordinator, file, facts, duty, leads, trouble, takesJobs, bytes);
+    }
+
     /** Those that take requests come first, and then those that lead. */
     public static final Comparator<CoordinatorCard> BEST_FIRST = Comparator.comparing(
                     (CoordinatorCard card) -> !card.duty.takesRequests())

@@ -88,12 +88,17 @@ public record Report(
                 out,
                 runners.entrySet(),
                 each -> out.putText(each.getKey()).putText(each.getValue().why()));
+        var cards = new TreeMap<String, CoordinatorCard>();
+        runners.forEach((file, runner) -> {
+            if (runner.card() instanceof CoordinatorCard card) {
+                cards.put(file, card);
+            }
+        });
+        put(out, cards.entrySet(), each -> each.getValue().write(out.putText(each.getKey())));
         put(
                 out,
-                runners.entrySet().stream()
-                        .filter(each -> each.getValue().card() != null)
-                        .toList(),
-                each -> Objects.requireNonNull(each.getValue().card()).write(out.putText(each.getKey())));
+                cards.entrySet(),
+                each -> out.putText(each.getKey()).putVarint(each.getValue().gpuBytes()));
         return new Frame.Residency(out.asBuffer());
     }
 
@@ -148,6 +153,10 @@ public record Report(
             Map<String, String> words = in.remaining() == 0 ? Map.of() : map(this::text, this::text);
             Map<String, CoordinatorCard> cards =
                     in.remaining() == 0 ? Map.of() : map(this::text, () -> CoordinatorCard.read(in));
+            if (in.remaining() > 0) {
+                map(this::text, () -> in.readVarint("bytes on GPUs", 0, Long.MAX_VALUE))
+                        .forEach((file, bytes) -> cards.computeIfPresent(file, (_, card) -> card.withGpuBytes(bytes)));
+            }
             var runners = new HashMap<>(report.runners);
             runners.replaceAll((file, runner) -> runner.saying(words.getOrDefault(file, ""), cards.get(file)));
             return new Report(

@@ -77,4 +77,15 @@ class OffloadingTest {
                 CutCosts.even(List.of(new LayerRange(0, 0)), 2, 100));
         assertEquals(2000, PlacementPlanner.place(question).tokenNanos());
     }
+
+    @Test
+    void layersLieOnTheGpuInUseAsFarAsTheyFit() {
+        var idle = new Result.ComputeDevice("opencl:0", "card", "", 1000, 0, 0, 100);
+        List<Result.ComputeDevice> both =
+                List.of(idle, new Result.ComputeDevice("vulkan:0", "card", "", 1000, 0, 700, 900));
+        assertEquals(500, Offloading.bytesOnGpu(both, "vulkan:0 (card)", 0, 500));
+        assertEquals(400, Offloading.bytesOnGpu(both, "vulkan:0 (card)", 300, 500));
+        assertEquals(900, Offloading.bytesOnGpu(List.of(idle), "opencl:0 (card)", 0, 900));
+        assertEquals(0, Offloading.bytesOnGpu(List.of(idle), "native-avx2", 0, 500));
+    }
 }

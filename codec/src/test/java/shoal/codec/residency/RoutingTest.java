@@ -116,7 +116,7 @@ class RoutingTest {
                 List.of(),
                 List.of(),
                 "",
-                picture("desk:a:SERVING", false).cards().getFirst());
+                picture("desk:a:SERVING", false).cards().getFirst().withGpuBytes(7));
         var report = new Report(1, 1, 1, 1, List.of(), Map.of(), Map.of("a", runner), Set.of());
         assertEquals(report, Report.of(report.toFrame()));
     }

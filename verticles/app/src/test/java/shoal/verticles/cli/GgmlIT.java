@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.URI;
+import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -26,6 +28,7 @@ import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Answers come from ggml's devices, and go on when a machine or a device fails. */
 @Tag("slow")
@@ -147,6 +150,17 @@ class GgmlIT {
             desk.awaitLog(TWIN + " now has all of a stage's");
             Program.Running status = program.run("status", "status", "--store=" + directory.resolve("stores/desk"));
             assertTrue(status.out().matches("(?si).*desk +serving[^\\n]* on " + TWIN + ".*"), status::said);
+
+            URL running = URI.create(JoinIT.api(desk)).resolve("/api/ps").toURL();
+            Program.await(
+                    () -> {
+                        try (InputStream in = running.openStream()) {
+                            JsonNode model = JsonMapper.shared().readTree(in).at("/models/0");
+                            long onGpu = model.path("size_vram").asLong(0);
+                            return onGpu > 0 && onGpu < model.path("size").asLong(0);
+                        }
+                    },
+                    () -> "the desk's layers do not count as on a GPU, or the laptop's do");
         }
     }
 

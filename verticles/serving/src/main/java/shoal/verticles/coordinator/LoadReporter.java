@@ -10,12 +10,14 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.Offloading;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Replicas;
@@ -251,7 +253,26 @@ final class LoadReporter {
                         : now == Runner.State.STUCK
                                 ? state.upkeep().whyNotReady().replaceFirst("\\.$", "")
                                 : "",
-                state.card(peers.nodeId(), model.name(), facts, MachineDriver.nowNanos()));
+                state.card(peers.nodeId(), model.name(), facts, MachineDriver.nowNanos())
+                        .withGpuBytes(state.ready() instanceof Pipeline pipeline ? gpuBytes(model, pipeline) : 0));
+    }
+
+    /** As a share of the file's size, so that a model whose layers all lie on GPUs counts whole. */
+    private long gpuBytes(Model model, Pipeline pipeline) {
+        Map<NodeId, Long> placed = pipeline.hops().stream()
+                .collect(Collectors.toMap(
+                        hop -> hop.node().id(), hop -> hop.shard().size(), Long::sum));
+        double onGpus = placed.entrySet().stream()
+                .mapToLong(each -> members.get(each.getKey()) instanceof Result.Capabilities node
+                        ? Offloading.bytesOnGpu(
+                                node.devices(),
+                                node.kernels(),
+                                node.memoryBytes() - Placer.memoryFor(model, node),
+                                each.getValue())
+                        : 0)
+                .sum();
+        return Math.round(
+                onGpus / placed.values().stream().mapToLong(Long::longValue).sum() * weightsBytes());
     }
 
     private long weightsBytes() {

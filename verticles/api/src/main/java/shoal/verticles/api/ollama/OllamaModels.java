@@ -10,6 +10,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.codec.models.ModelFacts;
+import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
@@ -48,7 +49,12 @@ record OllamaModels(Pictures pictures) {
                                 : card.ready())
                 .map(card -> entry(card)
                         .put("expires_at", expiries.getOrDefault(card.file(), NEVER))
-                        .put("size_vram", 0)
+                        .put(
+                                "size_vram",
+                                swarm.cardsOf(card.file())
+                                        .mapToLong(CoordinatorCard::gpuBytes)
+                                        .max()
+                                        .orElse(0))
                         .put("context_length", card.facts().contextLength())));
     }
 
