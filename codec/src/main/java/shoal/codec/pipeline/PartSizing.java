@@ -29,6 +29,11 @@ final class PartSizing {
     private double cheapestTokenMicros = Double.MAX_VALUE;
     private double tokenMicros;
 
+    /** The length that the next chunk tries beyond what {@link #tokenMicros} allows; 0 for none. */
+    private int trialTokens;
+
+    private boolean hasTrialFailed;
+
     // Decaying sums over the chunks that went with decode steps.
     private double addedMicros;
     private double addedTokens;
@@ -44,18 +49,30 @@ final class PartSizing {
 
     /** Returns the largest chunk that has its micro-batch to itself. A new request waits for such a chunk. */
     int alone() {
-        if (tokenMicros == 0) {
-            return Batching.MOST_CHUNK;
-        }
-        double micros = Math.max(BRIEF_MICROS, SLACK * Batching.MOST_CHUNK * cheapestTokenMicros);
-        return Math.clamp((long) (micros / tokenMicros) / GRAIN * GRAIN, GRAIN, Batching.MOST_CHUNK);
+        return Math.max(affordable(), trialTokens);
+    }
+
+    private int affordable() {
+        return tokenMicros == 0
+                ? Batching.MOST_CHUNK
+                : Math.clamp((long) (allowedMicros() / tokenMicros) / GRAIN * GRAIN, GRAIN, Batching.MOST_CHUNK);
+    }
+
+    private double allowedMicros() {
+        return Math.max(BRIEF_MICROS, SLACK * Batching.MOST_CHUNK * cheapestTokenMicros);
     }
 
     /** @param micros in the slowest stage */
     void tookAlone(int tokens, long micros) {
         if (tokens >= GRAIN) {
+            hasTrialFailed |= tokens == trialTokens && tokens > affordable() && micros > allowedMicros();
             tokenMicros = (double) micros / tokens;
             cheapestTokenMicros = Math.min(cheapestTokenMicros, tokenMicros);
+            // A cost for each chunk, such as that of copying experts to a GPU, makes the tokens of a short one look
+            // dear. So chunks with time to spare grow until one takes too long.
+            trialTokens = !hasTrialFailed && SLACK * micros <= allowedMicros()
+                    ? Math.min(tokens / GRAIN * GRAIN + GRAIN, Batching.MOST_CHUNK)
+                    : 0;
             // What was measured beside decode steps belongs to a lesser depth now.
             addedMicros = 0;
             addedTokens = 0;

@@ -19,8 +19,11 @@ import shoal.bridge.kernel.device.DeviceException;
 final class StageGraph implements AutoCloseable {
     private static final int STATUS_ALLOCATION_FAILED = -2;
 
-    /** For so many tokens, the experts in the host's memory are copied to the device, all of them. */
-    private static final int WORTH_COPYING_EXPERTS = 256;
+    /**
+     * From so many tokens, ggml copies the experts that they use from the host's memory to the device. It is ggml's own threshold, and the
+     * length of a prompt's shortest chunk, so no chunk falls back on the CPU for having been shortened.
+     */
+    private static final int WORTH_COPYING_EXPERTS = 32;
 
     private final StageBuffers buffers;
     private final Ggml ggml;
@@ -111,7 +114,8 @@ final class StageGraph implements AutoCloseable {
         }
     }
 
-    @Nullable HostRows ahead() {
+    @Nullable
+    HostRows ahead() {
         return builder.ahead;
     }
 
