@@ -67,8 +67,14 @@ final class Backend implements AutoCloseable {
             return limitBytes;
         }
         long[] memory = device.memory();
-        return Math.clamp(
-                Math.min(memory[0] + usedBytes, memory[1]) - DeviceMemory.desktopReserve(memory[1]), 0, limitBytes);
+        return Math.min(limitBytes, capacity(memory[0] + usedBytes, memory[1], device.isAppleSilicon()));
+    }
+
+    /** On Apple silicon, Metal's total is the recommended working set, from which macOS has taken the desktop's share already. */
+    static long capacity(long availableBytes, long totalBytes, boolean isAppleSilicon) {
+        return Math.max(
+                0,
+                Math.min(availableBytes, totalBytes) - (isAppleSilicon ? 0 : DeviceMemory.desktopReserve(totalBytes)));
     }
 
     /** The bytes that may still be taken. */

@@ -33,8 +33,11 @@ public record GgmlDevice(Ggml ggml, String backend, int index, long address) {
 
     /** Whether it can read a mapped file. Only a structure tells that, and other back ends crash when they are asked to. */
     boolean mapsFiles() {
-        return isProcessor()
-                || (backend.equals("metal") && System.getProperty("os.arch").equals("aarch64"));
+        return isProcessor() || isAppleSilicon();
+    }
+
+    boolean isAppleSilicon() {
+        return backend.equals("metal") && System.getProperty("os.arch").equals("aarch64");
     }
 
     /** Whether it shares the host's memory, and may read a mapped file through VK_EXT_external_memory_host. ggml does not promise that. */
