@@ -338,6 +338,7 @@ class HouseTest {
                 .forEach(user -> may(user, "bridge.cpu"));
         may("bridge.kernel.cuda", "bridge.kernel", "bridge.kernel.device", "codec.base", "codec.gguf");
         may("bridge.kernel.opencl", "bridge.kernel", "bridge.kernel.device", "codec.base", "codec.gguf");
+        List.of("device", "cuda", "opencl").forEach(user -> may("bridge.kernel." + user, "bridge.library"));
         may("bridge.library");
         may(
                 "bridge.kernel.ffm",
@@ -460,7 +461,7 @@ class HouseTest {
                 "codec.base",
                 "codec.gguf",
                 "codec.metainfo");
-        may("verticles.lan", "codec.base", "codec.wire");
+        may("verticles.lan", "codec.base", "codec.wire", "bridge.library");
         may("verticles.path", "codec.base");
         may("verticles.peer", "verticles.identity", "codec.base", "codec.wire");
         for (String user :

@@ -34,6 +34,7 @@ public final class GgmlProvider implements TriedProvider {
     private final Map<String, String> environment;
     private final KernelCache cache;
     private final boolean afresh;
+    private final List<String> passedOver = new ArrayList<>();
     private @Nullable Survey survey;
 
     public GgmlProvider() {
@@ -86,6 +87,9 @@ public final class GgmlProvider implements TriedProvider {
         if (survey().files() != null) {
             return new Readiness.Ready();
         }
+        if (!passedOver.isEmpty()) {
+            return new Readiness.Missing("other accounts can change the installed ggml", String.join("; ", passedOver));
+        }
         String named = environment.getOrDefault(GgmlFiles.VARIABLE, "");
         return named.isBlank()
                 ? new Readiness.Missing("ggml is not installed", GgmlFiles.remedy())
@@ -103,7 +107,7 @@ public final class GgmlProvider implements TriedProvider {
 
     @Override
     public List<String> faults() {
-        return survey().faults();
+        return Stream.concat(survey().faults().stream(), passedOver.stream()).toList();
     }
 
     private synchronized Survey survey() {
@@ -111,7 +115,7 @@ public final class GgmlProvider implements TriedProvider {
             survey = new Survey(null, List.of(), List.of());
             // One installation may be too old, or have only another vendor's back ends.
             for (GgmlFiles files : NativeAccess.isAllowed() && TrialProcess.canStart()
-                    ? GgmlFiles.find(environment)
+                    ? GgmlFiles.find(environment, passedOver::add)
                     : List.<GgmlFiles>of()) {
                 var next = new Survey(files, new ArrayList<>(), new ArrayList<>());
                 files.backends().keySet().stream()

@@ -15,6 +15,9 @@ import shoal.bridge.kernel.ggml.GgmlKernels;
 
 /** The child process of a {@link TrialProcess}. Its arguments are a task, a back end and, for one device, its index and the threads. */
 final class TrialMain {
+    /** The variable that names the base library of the installation to try. */
+    static final String BASE = "SHOAL_TRIED_GGML";
+
     static final String LIST = "list";
     static final String TRY = "try";
     static final String IMPORT = "import";
@@ -39,6 +42,7 @@ final class TrialMain {
 
     private static void answer(String[] arguments) throws IOException {
         Ggml ggml = Ggml.load(GgmlFiles.find(System.getenv()).stream()
+                .filter(files -> files.base().toString().equals(System.getenv(BASE)))
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException("ggml is gone")));
         String backend = arguments[1];

@@ -151,7 +151,9 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
         command.addAll(question);
         var builder = new ProcessBuilder(command).redirectErrorStream(true);
         builder.environment().putAll(environment);
-        builder.environment().put(GgmlFiles.VARIABLE, files.base().toString());
+        // Naming the installation in GgmlFiles.VARIABLE would let the child load what was passed over here.
+        builder.environment().put(GgmlFiles.VARIABLE, environment.getOrDefault(GgmlFiles.VARIABLE, ""));
+        builder.environment().put(TrialMain.BASE, files.base().toString());
         builder.environment()
                 .keySet()
                 .removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS")); // They may start agents.

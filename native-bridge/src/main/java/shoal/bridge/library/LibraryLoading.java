@@ -1,6 +1,7 @@
 package shoal.bridge.library;
 
 import java.io.File;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.Queue;
@@ -38,7 +39,7 @@ public final class LibraryLoading {
     public static Path folder() {
         Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
         if (!Windows.IS_HERE) {
-            return temporary;
+            return folder(temporary, Path.of(System.getProperty("user.home")));
         }
         File own = temporary.resolve("shoal-native").toFile();
         own.mkdir();
@@ -48,6 +49,21 @@ public final class LibraryLoading {
             }
         }
         return own.toPath();
+    }
+
+    /**
+     * Where others can swap a file in the temporary folder, it is one in the user's home. A container may have neither, and no other
+     * accounts, so the temporary folder is the last resort.
+     */
+    static Path folder(Path temporary, Path home) {
+        if (!Files.isDirectory(temporary) || !home.isAbsolute() || ForeignWriters.ofNewFileIn(temporary) == null) {
+            return temporary;
+        }
+        Path own = home.resolve(".cache/shoal/native");
+        if (Files.isDirectory(home)) {
+            own.toFile().mkdirs();
+        }
+        return Files.isWritable(own) && ForeignWriters.ofNewFileIn(own) == null ? own : temporary;
     }
 
     /** Does this when the program ends, and nothing is loaded any more. */

@@ -8,9 +8,11 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 
 /** Calls Windows' own libraries, where speed does not matter. */
 public final class Windows {
@@ -33,6 +35,11 @@ public final class Windows {
             pointer("kernel32", "LocalFree", list);
             return words;
         }
+    }
+
+    /** A program or library that is named without it is looked for in the current folder too. */
+    public static Path systemFolder() {
+        return Path.of(Objects.requireNonNullElse(System.getenv("SystemRoot"), "C:\\Windows"), "System32");
     }
 
     public static MemorySegment currentProcess() {

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.device.DeviceException;
+import shoal.bridge.library.InstalledLibrary;
 
 /** NVIDIA's library of matrix products (cuBLAS), used only as a benchmark baseline (cublas_api.h, library_types.h). */
 final class Cublas {
@@ -94,7 +95,7 @@ final class Cublas {
         String named = System.getenv(ENVIRONMENT);
         for (String name : named == null || named.isEmpty() ? NAMES : List.of(named)) {
             try {
-                return new Cublas(SymbolLookup.libraryLookup(name, Arena.global()));
+                return new Cublas(InstalledLibrary.open(name));
             } catch (IllegalArgumentException | DeviceException absent) {
                 continue;
             }

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import shoal.bridge.kernel.device.DeviceException;
+import shoal.bridge.library.InstalledLibrary;
 
 /**
  * The calls of CUDA's driver API that are needed, each bound once (NVIDIA, CUDA Driver API; cuda.h). Every return code but success
@@ -160,7 +161,7 @@ final class Cuda {
     /** @param name of the library, or its path */
     static Found load(String name) {
         try {
-            Cuda calls = new Cuda(SymbolLookup.libraryLookup(name, Arena.global()));
+            Cuda calls = new Cuda(InstalledLibrary.open(name));
             calls.run("cuInit", () -> (int) calls.init.invokeExact(0));
             return new Found.Here(calls);
         } catch (IllegalArgumentException absent) {

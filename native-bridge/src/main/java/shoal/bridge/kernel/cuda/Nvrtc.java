@@ -20,6 +20,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.device.KernelUnit;
+import shoal.bridge.library.InstalledLibrary;
 
 /** NVIDIA's compiler as a library (NVRTC): CUDA C++ to PTX where the program runs. */
 final class Nvrtc {
@@ -85,7 +86,7 @@ final class Nvrtc {
     static @Nullable Nvrtc load(String name) {
         try {
             loadBuiltins(Path.of(name).getParent());
-            return new Nvrtc(SymbolLookup.libraryLookup(name, Arena.global()));
+            return new Nvrtc(InstalledLibrary.open(name));
         } catch (IllegalArgumentException | DeviceException absent) {
             return null;
         }

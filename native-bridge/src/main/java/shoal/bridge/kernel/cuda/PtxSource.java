@@ -50,7 +50,7 @@ record PtxSource(@Nullable Nvrtc compiler, KernelCache kept, boolean builtFirst)
                                 + " GPU, whose compute capability is " + capability / 10 + "." + capability % 10));
         String name =
                 KernelCache.key(unit.cudaSource(), Nvrtc.option(architecture), Nvrtc.EXACT, nvrtc.version()) + ".ptx";
-        byte[] known = kept.find(name);
+        byte[] known = kept.findCode(name);
         if (known != null) {
             return new String(known, StandardCharsets.UTF_8);
         }

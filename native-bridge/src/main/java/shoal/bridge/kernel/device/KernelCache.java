@@ -10,6 +10,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.library.ForeignWriters;
 
 /**
  * What compilers made of kernels, kept in a directory of the user's by the SHA-256 of all that it was made from. A directory that
@@ -50,6 +51,11 @@ public record KernelCache(@Nullable Path directory) {
         } catch (IOException unreadable) {
             return null;
         }
+    }
+
+    /** As {@link #find}, for what a device will run: null too if another account could have written it. */
+    public byte @Nullable [] findCode(String name) {
+        return directory == null || ForeignWriters.of(directory.resolve(name)) != null ? null : find(name);
     }
 
     public void keep(String name, byte[] made) {

@@ -1,5 +1,7 @@
 package shoal.bridge.kernel.ggml;
 
+import static shoal.bridge.library.InstalledLibrary.real;
+
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,10 +14,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.library.ForeignWriters;
 
 /**
  * One installation of ggml. Its parts are never mixed with another's, since back ends depend on the base library's inner structures.
@@ -35,15 +40,48 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
     /** Ollama has a folder for each GPU back end. */
     private static final Pattern OLLAMA_FOLDER = Pattern.compile("(vulkan|cuda|rocm)(_\\w+)?");
 
-    /** Returns the installations in the folder that the environment names, or else all. Those with a GPU back end come first. */
+    /**
+     * Returns the installations in the folder that the environment names, or else all that no other account can change. Those with a GPU
+     * back end come first.
+     */
     public static List<GgmlFiles> find(Map<String, String> environment) {
+        return find(environment, _ -> {});
+    }
+
+    /** @param passedOver hears, with the remedy, of each installation that others could change wholly or in part */
+    public static List<GgmlFiles> find(Map<String, String> environment, Consumer<String> passedOver) {
         String named = environment.getOrDefault(VARIABLE, "");
         return (named.isBlank() ? usualFolders(environment) : paths(named).flatMap(GgmlFiles::around))
                 .map(GgmlFiles::in)
                 .filter(Objects::nonNull)
                 .distinct()
+                .map(files -> named.isBlank() ? files.trusted(passedOver) : files)
+                .filter(Objects::nonNull)
                 .sorted(Comparator.comparing(files -> files.backends().size() < 2))
                 .toList();
+    }
+
+    /** Without the back ends that another account could change; null if it could change the base library. */
+    private @Nullable GgmlFiles trusted(Consumer<String> passedOver) {
+        List<String> faults = new ArrayList<>();
+        Predicate<Path> isTrusted = file -> {
+            String fault = ForeignWriters.of(file);
+            if (fault != null && Files.exists(file)) {
+                faults.add(file + " is not loaded, because " + fault);
+            }
+            return fault == null && real(file).equals(file); // A link that was dangling may have been completed since.
+        };
+        boolean isUsable = isTrusted.test(base);
+        Map<String, List<Path>> left = new TreeMap<>(backends);
+        left.replaceAll((_, builds) -> builds.stream().filter(isTrusted).toList());
+        left.values().removeIf(List::isEmpty);
+
+        if (!faults.isEmpty()) {
+            passedOver.accept(faults.getFirst()
+                    + ". Install ggml where only you or the system can write, or, if you trust it, set " + VARIABLE
+                    + " to " + base.getParent());
+        }
+        return isUsable ? new GgmlFiles(base, left) : null;
     }
 
     private static Stream<Path> usualFolders(Map<String, String> environment) {
@@ -124,14 +162,6 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
         return names == null
                 ? Stream.empty()
                 : Stream.of(names).sorted().flatMap(GgmlFiles::paths).map(folder::resolve);
-    }
-
-    private static Path real(Path file) {
-        try {
-            return file.toRealPath();
-        } catch (IOException dangling) {
-            return file;
-        }
     }
 
     /** Says how to get a ggml with GPU back ends on this system. */

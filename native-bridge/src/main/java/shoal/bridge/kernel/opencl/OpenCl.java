@@ -19,6 +19,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import shoal.bridge.kernel.device.DeviceException;
+import shoal.bridge.library.InstalledLibrary;
 
 /**
  * The calls of OpenCL 1.2 that are needed, each bound once (Khronos, The OpenCL Specification 1.2; CL/cl.h). Every return code but
@@ -215,7 +216,7 @@ final class OpenCl {
                                 : List.of("libOpenCL.so.1", "libOpenCL.so");
         for (String name : names) {
             try {
-                return new Found.Here(new OpenCl(SymbolLookup.libraryLookup(name, Arena.global())));
+                return new Found.Here(new OpenCl(InstalledLibrary.open(name)));
             } catch (IllegalArgumentException absent) {
                 continue;
             } catch (DeviceException old) {

@@ -24,7 +24,7 @@ record ProgramCache(KernelCache kept) {
         String source = unit.source();
         String options = options(calls.deviceNumber(id, OpenCl.DEVICE_SINGLE_FP_CONFIG));
         String name = KernelCache.key(source, options, info.name(), info.driver()) + ".bin";
-        byte[] binary = kept.find(name);
+        byte[] binary = kept.findCode(name);
         MemorySegment known = binary == null ? null : known(calls, context, id, unit, options, binary);
         if (known != null) {
             return known;

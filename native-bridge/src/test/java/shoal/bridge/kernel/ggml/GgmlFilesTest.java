@@ -6,8 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -49,5 +54,41 @@ class GgmlFilesTest {
     void namesTheCommandOfEachSystem(String system, String debian, String command) {
         String remedy = GgmlFiles.remedy(system, debian);
         assertTrue(remedy.contains(command), remedy);
+    }
+
+    /** Each line opens one place of an installation to all accounts, and names the back ends that are still taken. */
+    @ParameterizedTest
+    @CsvSource({
+        "bin, rwxr-xr-x, cpu vulkan",
+        "., rwxrwxrwx, ''",
+        "lib, rwxrwxrwx, ''",
+        "lib/libggml-base.so, rw-rw-rw-, ''",
+        "libexec, rwxrwxrwx, cpu",
+        "libexec/libggml-vulkan.so, rw-rw-rw-, cpu"
+    })
+    @DisabledOnOs(OS.WINDOWS)
+    void passesOverWhatOthersCanWriteUnlessItIsNamed(String place, String mode, String taken, @TempDir Path directory)
+            throws IOException {
+        Path root = directory.toRealPath().resolve("prefix");
+        for (String file :
+                List.of("bin/llama-server", "lib/libggml-base.so", "lib/libggml-cpu.so", "libexec/libggml-vulkan.so")) {
+            Files.createDirectories(root.resolve(file).getParent());
+            Files.createFile(root.resolve(file));
+        }
+        Files.setPosixFilePermissions(root.resolve(place), PosixFilePermissions.fromString(mode));
+        Map<String, String> environment = Map.of("PATH", root.resolve("bin").toString());
+
+        assertEquals(
+                taken,
+                GgmlFiles.find(environment).stream()
+                        .filter(files -> files.base().startsWith(root))
+                        .map(files -> String.join(" ", files.backends().keySet()))
+                        .collect(Collectors.joining()));
+        assertEquals(
+                Set.of("cpu", "vulkan"),
+                GgmlFiles.find(Map.of(GgmlFiles.VARIABLE, root.toString()))
+                        .getFirst()
+                        .backends()
+                        .keySet());
     }
 }

@@ -37,11 +37,10 @@ public final class Main {
         System.setProperty("vertx.disableFileCPResolving", "true");
         if (Windows.IS_HERE) {
             WindowsPower.declineThrottling();
-            // Netty would leave a copy of its library behind at each start.
-            System.getProperties()
-                    .putIfAbsent(
-                            "io.netty.native.workdir", LibraryLoading.folder().toString());
         }
+        // Netty would use the temporary folder, whoever can write it, and on Windows leave a copy behind at each start.
+        System.getProperties()
+                .putIfAbsent("io.netty.native.workdir", LibraryLoading.folder().toString());
         if (Relaunch.isTransfer(args)) {
             CommandPeer.beginBeforehand();
         }

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import shoal.bridge.library.Windows;
 
 /**
  * The router of this machine's default IPv4 route.
@@ -78,7 +79,8 @@ public record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAdd
             return inLinuxTable(Files.readString(LINUX_ROUTES, StandardCharsets.ISO_8859_1));
         }
         return System.getProperty("os.name", "").startsWith("Windows")
-                ? inWindowsTable(outputOf("route", "print", "-4", "0.0.0.0"))
+                ? inWindowsTable(
+                        outputOf(Windows.systemFolder().resolve("route.exe").toString(), "print", "-4", "0.0.0.0"))
                 : inBsdRoute(outputOf("/sbin/route", "-n", "get", "default"));
     }
 
