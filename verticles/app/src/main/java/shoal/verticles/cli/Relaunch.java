@@ -6,6 +6,7 @@ import java.lang.module.ModuleFinder;
 import java.lang.module.ResolvedModule;
 import java.net.URI;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -318,14 +319,28 @@ public final class Relaunch {
     }
 
     /**
-     * Says whether a file was made of this very jar. The JVM itself would run the classes in another jar's AOT cache.
+     * Says whether a file was made of this very jar, and by its owner. The JVM itself would run the classes in another jar's AOT cache, and
+     * beside a jar in a shared folder anybody can put one.
      */
     private static boolean isOf(Path jar, Path file) {
         try {
-            return Files.getLastModifiedTime(file).equals(Files.getLastModifiedTime(jar));
+            if (!Files.getLastModifiedTime(file).equals(Files.getLastModifiedTime(jar))) {
+                return false;
+            }
+            for (Path part = file; part != null && !part.equals(jar.getParent()); part = part.getParent()) {
+                if (!owner(part, LinkOption.NOFOLLOW_LINKS).equals(owner(jar))) {
+                    return false;
+                }
+            }
+            return true;
         } catch (IOException absent) {
             return false;
         }
+    }
+
+    /** A number needs no look-up of its name, which would slow each start. */
+    private static Object owner(Path file, LinkOption... options) throws IOException {
+        return Files.getAttribute(file, Windows.IS_HERE ? "owner:owner" : "unix:uid", options);
     }
 
     /** The entry point of the jar. A process passes here twice, so the first pass loads as few classes as it can. */

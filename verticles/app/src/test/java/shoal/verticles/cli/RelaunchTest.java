@@ -92,4 +92,20 @@ class RelaunchTest {
     private static boolean mentionNotes(List<String> flags) {
         return flags.stream().anyMatch(flag -> flag.startsWith("-XX:AOTCache"));
     }
+
+    @Test
+    void whatAnotherAccountHasPutBesideTheJarIsNotRun() throws IOException {
+        Path jar = Files.createFile(directory.resolve("shoal.jar"));
+        assumeTrue(Files.getOwner(jar).getName().equals("root"), "nobody else can give a file away");
+        Path notes = Files.createFile(directory.resolve(Relaunch.MOVER_NOTES));
+        Path libraries = Files.createDirectories(directory.resolve(Relaunch.LIBRARIES));
+        Relaunch.dedicate(jar, notes);
+        Relaunch.dedicate(jar, libraries);
+        assertTrue(Relaunch.moverFlags(jar).contains("-Djava.library.path=" + libraries));
+
+        Files.setAttribute(notes, "unix:uid", 65534);
+        Files.setAttribute(directory.resolve(".shoal"), "unix:uid", 65534);
+        String flags = Relaunch.moverFlags(jar).toString();
+        assertFalse(flags.contains(directory.toString()), flags);
+    }
 }
