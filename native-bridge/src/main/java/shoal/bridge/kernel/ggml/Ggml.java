@@ -19,6 +19,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import shoal.bridge.library.ProcessEnd;
 
 /** A loaded ggml. It stays loaded, because drivers start threads that outlive their back end. This class is thread-safe. */
 public final class Ggml {
@@ -31,6 +32,7 @@ public final class Ggml {
     /** The oldest version in which it was tried. */
     static final String WITH_VULKAN_IMPORT = "0.12.0";
 
+    private static final String METAL = "metal";
     private static final Pattern VERSION = Pattern.compile("(\\d{1,4})\\.(\\d{1,4})\\.(\\d{1,4})");
     private static final Map<Path, Ggml> LOADED = new ConcurrentHashMap<>();
 
@@ -67,8 +69,9 @@ public final class Ggml {
             }
         }
         Callbacks.install(this, base);
-        if (files.backends().containsKey("metal")) {
-            // With residency sets, Metal's back end aborts at the exit of a process that still has a model.
+        if (files.backends().containsKey(METAL) && !ProcessEnd.isClaimed()) {
+            // Residency sets keep a model's memory wired between steps. With them, Metal's destructor aborts a process
+            // that still has a model, and only Shoal's own program can skip that.
             Arena arena = Arena.global();
             new NativeFunction(
                             Linker.nativeLinker()
@@ -123,9 +126,13 @@ public final class Ggml {
                         "ggml_backend_" + backend.replace("vulkan", "vk").replace("hip", "cuda") + "_reg"))
                 .map(symbol -> new NativeFunction(symbol.address(), "p:").call())
                 .orElse(0L);
-        return IntStream.range(0, registry == 0 ? 0 : (int) call(Fn.BACKEND_REG_DEV_COUNT, registry))
+        List<GgmlDevice> found = IntStream.range(0, registry == 0 ? 0 : (int) call(Fn.BACKEND_REG_DEV_COUNT, registry))
                 .mapToObj(index -> new GgmlDevice(this, backend, index, call(Fn.BACKEND_REG_DEV_GET, registry, index)))
                 .toList();
+        if (backend.equals(METAL) && ProcessEnd.isClaimed()) {
+            ProcessEnd.skipDestructors(); // The devices have registered theirs by now.
+        }
+        return found;
     }
 
     private static Optional<SymbolLookup> open(Path file) {

@@ -8,6 +8,7 @@ import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
 import shoal.bridge.library.LibraryLoading;
+import shoal.bridge.library.ProcessEnd;
 import shoal.bridge.library.Windows;
 import shoal.bridge.library.WindowsPower;
 import shoal.codec.base.MalformedException;
@@ -30,6 +31,7 @@ public final class Main {
     private Main() {}
 
     public static void main(String[] args) {
+        ProcessEnd.claim();
         Locale.setDefault(Locale.ROOT); // Libraries format numbers and fold case in the default locale.
         // The engine logs through the JDK, whose own format takes two lines.
         System.getProperties().putIfAbsent("java.util.logging.SimpleFormatter.format", "%5$s%6$s%n");
@@ -48,7 +50,7 @@ public final class Main {
         VectorModule.restartBy(() -> Relaunch.withVectors(args));
         HeadStart.begin(args);
         Output output = Output.install();
-        System.exit(output.end(run(args)));
+        ProcessEnd.exit(output.end(run(args)));
     }
 
     public static int run(String[] args) {

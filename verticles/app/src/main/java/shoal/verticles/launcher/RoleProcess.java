@@ -21,6 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.library.ProcessEnd;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.TorrentLink;
@@ -281,7 +282,7 @@ public final class RoleProcess {
                 int c = System.in.read();
                 if (c < 0) {
                     inHaste = true; // The parent process is gone.
-                    Runtime.getRuntime().exit(0);
+                    ProcessEnd.exit(0);
                 }
                 if (c == 'd') {
                     return; // detach
@@ -289,7 +290,7 @@ public final class RoleProcess {
             }
         } catch (IOException closed) {
             inHaste = true;
-            Runtime.getRuntime().exit(0);
+            ProcessEnd.exit(0);
         }
     }
 

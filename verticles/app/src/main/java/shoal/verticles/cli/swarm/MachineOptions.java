@@ -22,6 +22,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import shoal.bridge.library.ProcessEnd;
 import shoal.codec.base.NodeId;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
@@ -385,7 +386,7 @@ final class MachineOptions {
             Signals.on(signal, () -> {
                 silenceLog();
                 atSignal.run();
-                Runtime.getRuntime().exit(CommandLine.ExitCode.OK);
+                ProcessEnd.exit(CommandLine.ExitCode.OK);
             });
         }
     }
