@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
+import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.launcher.OwnAddresses;
 
@@ -45,6 +46,13 @@ public final class HomeNetwork {
         return wanted.isAnyLocalAddress()
                 || wanted.isLoopbackAddress()
                 || NetworkInterface.getByInetAddress(wanted) != null;
+    }
+
+    /** Without the permission, other machines would only seem to be off. */
+    public static void tellIfBarred(MachineSettings settings) throws IOException {
+        if (LocalNetworkPermission.isNeeded() && own(settings) != null && LocalNetworkPermission.isRefused()) {
+            System.out.println(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY);
+        }
     }
 
     /** Listens for a few seconds. */

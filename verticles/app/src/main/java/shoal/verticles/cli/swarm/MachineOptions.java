@@ -177,6 +177,7 @@ final class MachineOptions {
             HomeNetwork.await(checked, NETWORK_TIMEOUT);
         }
         checked.check();
+        HomeNetwork.tellIfBarred(checked);
         int free = freeApiPort(checked.profile().api(), saved.values().containsKey("api.port"));
         if (!saved.equals(before)) {
             saved.write();
