@@ -31,6 +31,8 @@ import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.library.ForeignWriters;
+import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.ExitCodes;
@@ -38,16 +40,19 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.ModelNeeds;
 import shoal.verticles.cli.machine.SwarmCapacity;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.config.Home;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.launcher.JoinCheck;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.RouterCheck;
 import shoal.verticles.quic.NativeQuic;
+import shoal.verticles.service.UserService;
 import shoal.verticles.swarm.Capacity;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -151,6 +156,7 @@ public final class DoctorCommand implements Callable<Integer> {
         quicPort(profile.quic());
         busPort(profile);
         ipv6();
+        permissions();
         model();
         if (NativeQuic.whyUnavailable() == null) {
             network(profile, bootstrap == null ? null : Endpoint.parse(bootstrap));
@@ -435,6 +441,27 @@ public final class DoctorCommand implements Callable<Integer> {
         for (JoinCheck.Finding each : checked) {
             Verdict verdict = each.blocks() ? Verdict.MISSING : each.remedy() == null ? Verdict.OK : Verdict.NOTE;
             findings.add(new Finding(each.what(), verdict, each.found(), each.remedy()));
+        }
+    }
+
+    private void permissions() {
+        if (LocalNetworkPermission.isRefused()) {
+            not(Verdict.NOTE, "local network", LocalNetworkPermission.REFUSED, LocalNetworkPermission.REMEDY);
+        } else if (LocalNetworkPermission.isNeeded()
+                && Home.ofUser().directory() != null
+                && UserService.ofSystem().isInstalled()) {
+            not(
+                    Verdict.NOTE,
+                    "local network",
+                    "the service needs a permission of macOS that this terminal does not; shoal logs says if it lacks it",
+                    LocalNetworkPermission.REMEDY);
+        }
+        if (ForeignWriters.ofNewFileIn(LibraryLoading.folder()) instanceof String fault) {
+            not(
+                    Verdict.NOTE,
+                    "temporary folder",
+                    "native code is unpacked there, and " + fault,
+                    "If other people use this machine, name a folder of your own with -Djava.io.tmpdir in JAVA_TOOL_OPTIONS.");
         }
     }
 
