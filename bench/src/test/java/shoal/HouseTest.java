@@ -695,6 +695,8 @@ class HouseTest {
         may("verticles.cli.common", "codec.member");
         may("verticles.service", "verticles.config", "verticles.disk");
         may("verticles.cli.swarm", "verticles.service");
+        may("verticles.service", "codec.base", "bridge.library");
+        may("verticles.cli", "verticles.service");
         may("verticles.swarm", "verticles.disk");
         may(
                 "verticles.client",

@@ -432,7 +432,7 @@ public final class Relaunch {
             rest.add(Windows.IS_HERE && main == Relaunch.class ? WindowsChild.encode(argument) : argument);
         }
         if (Windows.IS_HERE) {
-            runChild(command, rest);
+            runChild(command, rest, args);
         } else {
             command.addAll(rest);
             replaceProcess(command);
@@ -471,9 +471,9 @@ public final class Relaunch {
                 : ProcessHandle.current().info().command().orElse("").endsWith("javaw.exe") ? "javaw.exe" : "java.exe";
     }
 
-    private static void runChild(List<String> java, List<String> rest) {
+    private static void runChild(List<String> java, List<String> rest, List<String> typed) {
         try {
-            System.exit(WindowsChild.run(java, rest));
+            System.exit(WindowsChild.run(java, rest, typed));
         } catch (IOException | InterruptedException failure) {
             complain(String.valueOf(failure.getMessage()));
         }

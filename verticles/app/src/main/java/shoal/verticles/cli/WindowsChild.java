@@ -2,14 +2,17 @@ package shoal.verticles.cli;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 import shoal.bridge.library.Windows;
 import shoal.bridge.library.WindowsConsole;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.launcher.Signals;
+import shoal.verticles.service.Restarts;
 
 /** Windows has no {@code execv}, so {@link Relaunch} starts a second JVM. This makes the two behave as one process. */
 final class WindowsChild {
@@ -25,12 +28,20 @@ final class WindowsChild {
      *
      * @param java the program and its flags
      * @param rest the class path, the class and its arguments
+     * @param typed those arguments as they were given
      */
-    static int run(List<String> java, List<String> rest) throws IOException, InterruptedException {
+    static int run(List<String> java, List<String> rest, List<String> typed) throws IOException, InterruptedException {
         var command = new ArrayList<>(java);
         command.addAll(1, List.of("-Dstdout.encoding=UTF-8", "-Dstderr.encoding=UTF-8"));
         command.add("-D" + PARENT + "=" + ProcessHandle.current().pid());
         command.addAll(rest);
+        // A JVM that is a child itself leaves that to the first.
+        Optional<Path> store =
+                Long.getLong(PARENT) == null ? Restarts.storeOfService(typed, System.getenv()) : Optional.empty();
+        return store.isPresent() ? Restarts.keepRunning(store.get(), () -> runOnce(command)) : runOnce(command);
+    }
+
+    private static int runOnce(List<String> command) throws IOException, InterruptedException {
         try (var _ = WindowsConsole.useUtf8AndAnsi()) {
             Process child = new ProcessBuilder(command).inheritIO().start();
             Signals.on("INT", () -> {}); // Both get Ctrl-C, and the child decides whether it means the end.

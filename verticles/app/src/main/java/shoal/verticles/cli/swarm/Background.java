@@ -18,6 +18,7 @@ import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.service.LogReader;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.service.OwnProgram;
+import shoal.verticles.service.Restarts;
 import shoal.verticles.service.UserService;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
@@ -26,7 +27,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Runs a machine whose store is prepared without a terminal, and shows how its start goes. */
 final class Background {
-    static final String UNATTENDED = "--unattended";
+    static final String UNATTENDED = Restarts.UNATTENDED;
 
     private static final String START_NOTE = "started.json";
     private static final int WORDS_BEFORE_OPTIONS = 4;
@@ -105,8 +106,9 @@ final class Background {
             UserService.ofSystem().start();
             return awaitStart(() -> true);
         }
-        Process process = new ProcessBuilder(command(options))
-                .redirectErrorStream(true)
+        var builder = new ProcessBuilder(command(options));
+        builder.environment().put(Restarts.BY_COMMAND, "true");
+        Process process = builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(
                         MachineLog.file(machine.path()).toFile()))
                 .start();

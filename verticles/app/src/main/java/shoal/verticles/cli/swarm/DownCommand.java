@@ -8,6 +8,7 @@ import picocli.CommandLine.Mixin;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.service.Restarts;
 import shoal.verticles.swarm.Orders;
 
 /** Ends the machine, as Ctrl-C in its terminal would. */
@@ -31,10 +32,11 @@ public final class DownCommand implements Callable<Integer> {
     /** Waits until others have taken the machine's layers over and it has ended. Returns whether it ran. */
     static boolean end(MachineStore machine) throws IOException, InterruptedException {
         ProcessHandle process = Orders.process(machine.path()).orElse(null);
+        boolean wouldRestart = Restarts.end(machine.path());
         if (process == null) {
-            return false;
+            return wouldRestart;
         }
-        if (!process.destroy()) {
+        if (!process.destroy() && process.isAlive()) {
             throw new IOException("process " + process.pid() + " is another user's. Run shoal down as that user.");
         }
         var out = new StatusLine();
