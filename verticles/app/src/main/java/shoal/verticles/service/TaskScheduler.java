@@ -8,9 +8,14 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import shoal.bridge.library.Windows;
 
 /** A logon task of Windows. By default a task would stop on battery and after three days, and run below normal priority. */
 final class TaskScheduler extends UserService {
+    /** By its name alone it would be looked for in the current folder first. */
+    private static final String SCHTASKS =
+            Windows.systemFolder().resolve("schtasks.exe").toString();
+
     private final String user;
     private final String task;
 
@@ -61,18 +66,18 @@ final class TaskScheduler extends UserService {
 
     @Override
     String register() throws IOException, InterruptedException {
-        run("schtasks", "/Create", "/TN", task, "/XML", file().toString(), "/F");
+        run(SCHTASKS, "/Create", "/TN", task, "/XML", file().toString(), "/F");
         start();
         return "It starts when you log in.";
     }
 
     @Override
     void unregister() throws IOException, InterruptedException {
-        run("schtasks", "/Delete", "/TN", task, "/F");
+        run(SCHTASKS, "/Delete", "/TN", task, "/F");
     }
 
     @Override
     public void start() throws IOException, InterruptedException {
-        run("schtasks", "/Run", "/TN", task);
+        run(SCHTASKS, "/Run", "/TN", task);
     }
 }
