@@ -1,12 +1,13 @@
 package shoal.verticles.api;
 
 import io.vertx.ext.web.Router;
+import java.util.Comparator;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The short names that can be pulled. */
+/** The short names that can be pulled, the smallest model first. */
 final class CatalogueRoute {
     private CatalogueRoute() {}
 
@@ -17,7 +18,8 @@ final class CatalogueRoute {
                         request -> {
                             ObjectNode json = JsonMapper.shared().createObjectNode();
                             ArrayNode models = json.putArray("models");
-                            Catalogue.entries()
+                            Catalogue.entries().stream()
+                                    .sorted(Comparator.comparingLong(Catalogue.Entry::size))
                                     .forEach(entry -> models.addObject()
                                             .put("name", entry.name())
                                             .put("size", entry.size())

@@ -296,7 +296,9 @@ final class CliBadInputTest {
         Path file = Files.writeString(directory.resolve("file"), "in the way");
         run("doctor --set store.directory=" + file);
         assertEquals(1, exit, out);
-        assertTrue(out.lines().anyMatch(line -> line.startsWith("missing  disk")), out);
+        List<String> lines = out.lines().toList();
+        assertTrue(lines.getFirst().contains(" fit"), out);
+        assertTrue(lines.get(2).startsWith("missing  disk"), out);
     }
 
     private void run(String commandLine) {

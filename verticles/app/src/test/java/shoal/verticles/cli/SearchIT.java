@@ -23,8 +23,16 @@ final class SearchIT {
             try (InputStream in =
                     URI.create(JoinIT.api(desk) + "/shoal/catalogue").toURL().openStream()) {
                 assertEquals(
-                        Catalogue.entries().size(),
-                        Program.JSON.readTree(in).path("models").size());
+                        Catalogue.entries().stream()
+                                .map(Catalogue.Entry::size)
+                                .sorted()
+                                .toList(),
+                        Program.JSON
+                                .readTree(in)
+                                .path("models")
+                                .valueStream()
+                                .map(each -> each.path("size").asLong())
+                                .toList());
             }
             String code = program.run("desk", "invite", "--no-standby", "--json")
                     .json()
@@ -38,7 +46,10 @@ final class SearchIT {
                             "(?s).*:4b [^\n]* alone +about .*:8b [^\n]* fits on \\w+ \\+ \\w+ +about .*:14b [^\n]* needs 2.1 GB more memory.*"),
                     both);
             String doctor = program.run("laptop", "doctor").said();
-            assertTrue(doctor.contains("7.2 GB of memory for them: qwen3:8b"), doctor);
+            assertTrue(
+                    doctor.lines()
+                            .anyMatch(line -> line.matches("qwen3:8b .* fits on \\w+ \\+ \\w+.* 7.2 GB of memory.*")),
+                    doctor);
             assertEquals(
                     2,
                     program.run("laptop", "plan", Program.MODEL.toString(), "--json")

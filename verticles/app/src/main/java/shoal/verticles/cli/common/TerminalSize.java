@@ -51,4 +51,15 @@ public record TerminalSize(int rows, int columns) {
                                         .stripTrailing())
                         .collect(Collectors.joining("\n"));
     }
+
+    /** As {@link #wrap(String)}, with all lines of the text to the right of a head. */
+    public String wrap(String head, String text) {
+        if (columns == Integer.MAX_VALUE || columns < 2 * head.length()) {
+            return wrap(head + text);
+        }
+        return head
+                + new TerminalSize(rows, columns - head.length())
+                        .wrap(text)
+                        .replace("\n", "\n" + " ".repeat(head.length()));
+    }
 }

@@ -36,6 +36,7 @@ import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.ExitCodes;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.ModelNeeds;
 import shoal.verticles.cli.machine.SwarmCapacity;
@@ -66,6 +67,7 @@ public final class DoctorCommand implements Callable<Integer> {
     public static final String BUNDLED_SHA256 = "9b72543c64621c8522af79905b72d0222b41e73286ba440add23572dd51be10d";
 
     private static final String BUNDLED_MODEL = "/models/stories-q8_0.gguf";
+    private static final String MODELS = "models";
     private static final int JAVA_NEEDED = 25;
     private static final long MEMORY_NEEDED = 512L << 20;
     private static final long DISK_NEEDED = 64L << 20;
@@ -129,7 +131,11 @@ public final class DoctorCommand implements Callable<Integer> {
             String what,
             Verdict verdict,
             String found,
-            @Nullable String remedy) {}
+            @Nullable String remedy) {
+        String text() {
+            return remedy == null ? found : found + ". " + remedy;
+        }
+    }
 
     @Override
     public Integer call() throws IOException {
@@ -165,7 +171,7 @@ public final class DoctorCommand implements Callable<Integer> {
         if (json) {
             System.out.println(JsonMapper.shared().writeValueAsString(report(runs)));
         } else {
-            findings.forEach(DoctorCommand::print);
+            print();
             System.out.println(runs ? "A node can run here." : "A node cannot run here yet: mend what is missing.");
         }
         if (reportFile != null) {
@@ -354,20 +360,21 @@ public final class DoctorCommand implements Callable<Integer> {
                     : SwarmCapacity.survey(store, List.of());
             String room = ByteSize.text(swarm.machines().stream()
                             .mapToLong(Capacity::memoryBytes)
-                            .sum()) + " of memory for them";
+                            .sum()) + " of memory for models";
             Catalogue.entries().stream()
                     .filter(entry -> entry.family().equals("qwen3")
                             && swarm.forecast(ModelNeeds.of(entry)).fits())
                     .max(Comparator.comparingLong(Catalogue.Entry::size))
                     .ifPresentOrElse(
                             entry -> ok(
-                                    "models",
-                                    room + ": " + entry.name() + " (" + ByteSize.text(entry.size()) + ") "
+                                    MODELS,
+                                    entry.name() + " (" + ByteSize.text(entry.size()) + ") "
                                             + swarm.forecast(ModelNeeds.of(entry))
-                                                    .where() + ". " + remedy),
-                            () -> not(Verdict.NOTE, "models", room + ", enough for the smallest at most", remedy));
+                                                    .where() + ". There are " + room + "; " + remedy),
+                            () -> not(Verdict.NOTE, MODELS, "Only the smallest models fit into " + room, remedy));
         } catch (IOException | RuntimeException | LinkageError failure) {
-            findings.add(new Finding("models", Verdict.NOTE, String.valueOf(failure.getMessage()), null));
+            findings.add(
+                    new Finding(MODELS, Verdict.NOTE, "Which models fit is not known: " + failure.getMessage(), null));
         }
     }
 
@@ -521,14 +528,22 @@ public final class DoctorCommand implements Callable<Integer> {
         return report;
     }
 
-    private static void print(Finding finding) {
-        System.out.printf(
-                Locale.ROOT,
-                "%-8s %-16s %s%s%n",
-                finding.verdict().name().toLowerCase(Locale.ROOT),
-                finding.what(),
-                finding.found(),
-                finding.remedy() == null ? "" : ". " + finding.remedy());
+    /** What fits comes first, then what needs the user, and then what is in order. */
+    private void print() {
+        TerminalSize size = TerminalSize.now();
+        findings.stream()
+                .filter(finding -> finding.what().equals(MODELS))
+                .forEach(finding -> System.out.println(size.wrap(finding.text()) + "\n"));
+        findings.stream()
+                .filter(finding -> !finding.what().equals(MODELS))
+                .sorted(Comparator.comparing(Finding::verdict).reversed())
+                .forEach(finding -> System.out.println(size.wrap(
+                        String.format(
+                                Locale.ROOT,
+                                "%-8s %-14s ",
+                                finding.verdict().name().toLowerCase(Locale.ROOT),
+                                finding.what()),
+                        finding.text())));
     }
 
     private static String mib(long bytes) {
