@@ -183,8 +183,11 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
         if (debian.startsWith("13.")) {
             return "Turn on Debian's backports, and install it with: sudo apt install -t trixie-backports libggml0-backend-vulkan";
         }
+        if (system.startsWith("Mac")) {
+            return "Install it with: brew install ggml";
+        }
         return debian.matches("|(1[0-2]\\b|bullseye|bookworm|trixie).*")
-                ? "Install it with: brew install ggml"
+                ? "For a GPU, install a llama.cpp with Vulkan (conda-forge has one) or Ollama: Shoal finds their ggml."
                 : "Install it with: sudo apt install libggml0-backend-vulkan";
     }
 }

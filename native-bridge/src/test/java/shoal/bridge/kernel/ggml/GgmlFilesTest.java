@@ -45,8 +45,9 @@ class GgmlFilesTest {
     @CsvSource({
         "Windows 11, '', winget install",
         "Mac OS X, '', brew install",
-        "Linux, 12.11, brew install",
-        "Linux, trixie/sid, brew install",
+        "Linux, '', llama.cpp with Vulkan",
+        "Linux, 12.11, llama.cpp with Vulkan",
+        "Linux, trixie/sid, llama.cpp with Vulkan",
         "Linux, 13.2, -t trixie-backports",
         "Linux, forky/sid, apt install libggml0",
         "Linux, 14.0, apt install libggml0"
