@@ -3,6 +3,7 @@ package shoal.bridge.model.text.reply;
 import static shoal.bridge.model.text.reply.Marker.GAP;
 
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -39,6 +40,9 @@ final class ChannelHeader {
             GAP + "(" + WORD + ")(?=(?: " + WORD + "){0,2}?" + GAP + "(?:<\\|(?:message|channel|constrain)\\|>|to=))");
 
     private static final Pattern TYPE = Pattern.compile(GAP + "(?:json|code)(?=" + GAP + "\\{)");
+    /** The model may leave out the space and the tag between a tool's name and the content type. */
+    private static final Pattern GLUED_TYPE = Pattern.compile("(?i)json$");
+
     private static final Pattern THOUGHTS = Pattern.compile("anal|think|thought|reason");
 
     private final StringBuilder written = new StringBuilder();
@@ -92,7 +96,13 @@ final class ChannelHeader {
 
     /** The offered tool that the message goes to, or the empty string. */
     String tool(ToolSignatures tools) {
-        return recipients.size() == 1 ? tools.named(recipients.iterator().next()) : "";
+        List<String> named = recipients.stream()
+                .map(each -> tools.named(each).isEmpty()
+                        ? tools.named(GLUED_TYPE.matcher(each).replaceFirst(""))
+                        : tools.named(each))
+                .distinct()
+                .toList();
+        return named.size() == 1 ? named.getFirst() : "";
     }
 
     String written() {

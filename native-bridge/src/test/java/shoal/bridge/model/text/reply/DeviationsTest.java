@@ -157,6 +157,10 @@ class DeviationsTest {
             oss ~ <|channel|>final<|message|>It is `<|channel|>`. ~~ It is `<|channel|>`. ~
             oss ~ <|channel|>commentary to=functions.f<|channel|>commentary <|constrain|>JSON<|message|>{"s":"a"} ~~~ f{s=a}
             oss ~ <|channel|>analysis<|message|>Hm<|start|>assistant<|channel|>final to=f json{"s":"a"} ~ Hm ~~ f{s=a}
+            oss ~ <|channel|>commentary to=functions.fjson<|message|>{"s":"a"} ~~~ f{s=a}
+            oss ~ to=fJSON<|channel|>commentary to=functions.f<|message|>{"s":"a"} ~~~ f{s=a}
+            oss ~ <|channel|>commentary to=functions.fjson{"s":"a"} ~~~ f{s=a}
+            oss ~ <|channel|>commentary to=functions.hjson<|message|>{} ~~ = ~
             oss ~ <|channel|>commentary to=functions.f to=functions.g<|message|>{} ~~ = ~
             """)
     void theModelIsUnderstood(
@@ -169,6 +173,15 @@ class DeviationsTest {
                     List.of(expand(thought), expand("=".equals(text) ? written : text), expand(calls)),
                     List.of(reply.thought(), reply.text(), shown(reply)));
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"tojson, tojson", "tojsonjson, tojson", "to, to"})
+    void aToolsOwnNameMayEndInJson(String written, String called) {
+        List<?> tools = List.of(tool("to", PARAMETERS, false), tool("tojson", PARAMETERS, false));
+        Family family = family("oss");
+        String reply = "<|channel|>commentary to=functions." + written + "<|message|>{\"s\":\"a\"}";
+        assertEquals(called + "{s=a}", shown(family.parse(family.prompt(tools), tools, reply, () -> 1)));
     }
 
     /** More could have followed: another parameter, or words that make it a quotation. */
