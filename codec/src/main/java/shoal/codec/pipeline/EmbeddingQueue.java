@@ -175,7 +175,8 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
 
     private void expire(long nowNanos) {
         String message = stages == null
-                ? lost + ", and no machine took over within " + settings.stall().toSeconds() + " s. Ask again."
+                ? lost + ", and no machine took over within " + settings.stall().toSeconds() + " s. "
+                        + Scheduler.NO_SUCCESSOR
                 : "the stages have not answered for " + SILENCE.toMinutes() + " minutes. Ask again.";
         for (Request request : List.copyOf(requests.values())) {
             if (nowNanos >= deadline(request)) {

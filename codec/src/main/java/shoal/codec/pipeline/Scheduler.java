@@ -34,6 +34,10 @@ import shoal.codec.wire.TokenLogprob;
  * them or from the previous stage's replay log, and each generation continues where it stopped.
  */
 public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effect> {
+    /** Asking again cannot help while the layers have no machine. */
+    static final String NO_SUCCESSOR =
+            "Switch that machine on, or let another one join; shoal status says what is missing.";
+
     /** The most generations for which {@link Effect.Guess} is emitted at a time. */
     public static final int MOST_GUESSED_SEQUENCES = Speculation.MOST_SEQUENCES;
 
@@ -734,7 +738,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (state != State.RUNNING && nowNanos >= waitUntilNanos()) {
             String message = lost
                     + (state == State.DOWN ? ", and no machine took over" : ", and those that took over do not answer")
-                    + " within " + settings.stall().toSeconds() + " s. Ask again.";
+                    + " within " + settings.stall().toSeconds() + " s. "
+                    + (state == State.DOWN ? NO_SUCCESSOR : "Ask again.");
             for (Sequence sequence : List.copyOf(sequences.values())) {
                 fail(sequence, ErrorCode.LOST, message);
             }
