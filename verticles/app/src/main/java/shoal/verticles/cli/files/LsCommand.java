@@ -104,11 +104,16 @@ public final class LsCommand implements Callable<Integer> {
                     left.hash().substring(0, 16),
                     left.address());
         }
+        long linked = items.stream()
+                .filter(StoreCatalog.Item::elsewhere)
+                .mapToLong(StoreCatalog.Item::heldBytes)
+                .sum();
         System.out.printf(
                 Locale.ROOT,
-                "%d %s, %,d bytes in %s%s%n",
+                "%d %s, %s%,d bytes in %s%s%n",
                 items.size() + fromWeb.size(),
                 items.size() + fromWeb.size() == 1 ? "file" : "files",
+                linked == 0 ? "" : String.format(Locale.ROOT, "%,d bytes in other folders and ", linked),
                 own,
                 catalog.root(),
                 catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
