@@ -754,6 +754,7 @@ class HouseTest {
         may("verticles.inferencestage", "bridge.make");
         List.of("api", "api.routing", "coordinator.model").forEach(user -> may("verticles." + user, "verticles.hub"));
         may("verticles.cli.model", "verticles.api.ollama");
+        may("verticles.api.ollama", "verticles.hub");
         may("verticles.cli.model", "verticles.cli.machine", "verticles.membership");
         may("verticles.cli.swarm", "verticles.cli.machine");
         may("verticles.cli.common", "bridge.kernel");

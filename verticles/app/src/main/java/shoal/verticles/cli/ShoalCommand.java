@@ -6,10 +6,10 @@ import java.util.Map;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.FetchCommand;
 import shoal.verticles.cli.files.LsCommand;
@@ -22,6 +22,7 @@ import shoal.verticles.cli.files.TorrentCommand;
 import shoal.verticles.cli.files.TrackerCommand;
 import shoal.verticles.cli.files.VerifyFileCommand;
 import shoal.verticles.cli.machine.CpCommand;
+import shoal.verticles.cli.machine.CreateCommand;
 import shoal.verticles.cli.machine.ListCommand;
 import shoal.verticles.cli.machine.PsCommand;
 import shoal.verticles.cli.machine.PullCommand;
@@ -99,6 +100,7 @@ final class ShoalCommand implements Runnable {
                             entry("show", ShowCommand.class),
                             entry("stop", StopCommand.class),
                             entry("cp", CpCommand.class),
+                            entry("create", CreateCommand.class),
                             entry("rm", RmCommand.class))),
             new Group(
                     "Machines of a swarm",
@@ -160,8 +162,10 @@ final class ShoalCommand implements Runnable {
             GROUPS.stream().flatMap(group -> group.commands().stream()).toList();
 
     /** What users of other programs type, and the nearest command here. */
-    private static final Map<String, String> ELSEWHERE = Map.of(
-            "start", "up", "delete", "rm", "unload", "stop", "create", "cp", "version", "--version", "help", "--help");
+    private static final Map<String, String> ELSEWHERE =
+            Map.of("start", "up", "delete", "rm", "unload", "stop", "version", "--version", "help", "--help");
+
+    private static final String SHORT_SECTION = "short";
 
     private static final String WELCOME = """
             Shoal lets ordinary machines share a language model. Type one of these:
@@ -175,12 +179,39 @@ final class ShoalCommand implements Runnable {
               shoal up -d
                   starts a swarm for your machines to join, with a chat page and the API
 
-            shoal --help lists all commands.
+            shoal --help lists the everyday commands.
+            """;
+
+    /** It must fit a screen of 80 by 24, with the shell's prompt below it. */
+    private static final String SHORT_HELP = """
+              shoal up -d         start a swarm on this machine, with a chat page and an API
+              shoal invite        make a code with which another machine joins
+              shoal join CODE -d  let this machine join a swarm
+              shoal run MODEL     chat with a model, which is pulled and loaded as needed
+              shoal status        show the swarm's machines and what they do
+              shoal down          end Shoal on this machine
+
+              shoal search        find models, and see which of them fit
+              shoal pull MODEL    add a model to the swarm
+              shoal list          list the swarm's models; ps lists the loaded ones
+              shoal show MODEL    describe a model
+              shoal create NAME   make a model from a Modelfile; cp copies one
+              shoal stop MODEL    unload a model; rm deletes it
+
+              shoal config        show or change this machine's settings
+              shoal service       have Shoal start by itself
+              shoal logs          show what Shoal says in the background
+              shoal doctor        say what fits here, and what is in the way
+
+            shoal COMMAND --help explains a command, and shoal --help-all lists them all.
             """;
 
     @Spec
     @SuppressWarnings("NullAway.Init")
     private CommandSpec spec;
+
+    @Option(names = "--help-all", help = true, description = "Show all commands and exit.")
+    private boolean helpsWithAll;
 
     @Option(
             names = "--log-level",
@@ -210,9 +241,21 @@ final class ShoalCommand implements Runnable {
                 line.addSubcommand(command.getKey(), command.getValue());
             }
         }
-        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, _ -> "");
-        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, ShoalCommand::commandList);
+        line.getCommandSpec()
+                .usageMessage()
+                .sectionKeys(List.of(SHORT_SECTION))
+                .sectionMap()
+                .put(SHORT_SECTION, _ -> SHORT_HELP);
         return line;
+    }
+
+    static String fullHelp(CommandLine line) {
+        CommandLine.Help help = line.getHelp();
+        return help.synopsisHeading()
+                + help.synopsis(help.synopsisHeadingLength())
+                + help.description()
+                + help.optionList()
+                + commandList(help);
     }
 
     private static String commandList(CommandLine.Help help) {
@@ -246,6 +289,10 @@ final class ShoalCommand implements Runnable {
 
     @Override
     public void run() {
-        System.out.print(WELCOME);
+        if (helpsWithAll) {
+            Terminal.control(System.out, fullHelp(spec.commandLine())); // It has colours on a terminal.
+        } else {
+            System.out.print(WELCOME);
+        }
     }
 }

@@ -1,10 +1,13 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
 class ShoalCommandTest {
@@ -30,8 +33,21 @@ class ShoalCommandTest {
     }
 
     @Test
-    void theHelpListsEveryCommandThatIsNotHidden() {
-        String help = ShoalCommand.line(new String[] {"--help"}).getUsageMessage();
+    void theHelpBeginsWithUpAndFitsAScreen() {
+        CommandLine shoal = ShoalCommand.line(new String[] {"--help"});
+        List<String> lines = shoal.getUsageMessage().lines().toList();
+        assertTrue(lines.getFirst().startsWith("  shoal up "), lines::toString);
+        assertTrue(lines.size() < 23, lines::toString);
+        for (String line : lines) {
+            assertTrue(line.length() <= 80, line);
+            assertTrue(!line.startsWith("  shoal ") || shoal.getSubcommands().containsKey(line.split(" +")[2]), line);
+        }
+        assertTrue(shoal.getSubcommands().get("run").getUsageMessage().contains("--verbose"));
+    }
+
+    @Test
+    void theFullHelpListsEveryCommandThatIsNotHidden() {
+        String help = ShoalCommand.fullHelp(ShoalCommand.line(new String[] {"--help-all"}));
         ShoalCommand.COMMANDS.forEach(command -> assertEquals(
                 !Objects.requireNonNull(command.getValue().getAnnotation(Command.class))
                         .hidden(),

@@ -20,16 +20,16 @@ import tools.jackson.databind.node.ObjectNode;
 /** Reads what {@code /api/create} changes of a model. What it leaves out is inherited. */
 final class Modelfile {
     static final String NO_FILES =
-            "models are not uploaded. Add the file with: shoal pull FILE, and name that model after FROM";
+            "models are not uploaded. On a machine of the swarm, run: shoal create NAME -f Modelfile";
 
     private static final Set<String> ROLES = Set.of("system", "user", "assistant");
 
     private Modelfile() {}
 
-    /** @param notes gets a line if there are parameters without effect */
+    /** @param notes gets a line for what has no effect, or hardly the intended one */
     static UnaryOperator<ModelPreset> read(ObjectNode body, Consumer<String> notes) {
         String system = optional(body, "system");
-        String template = template(optional(body, "template"));
+        String template = template(ownTemplate(body, notes));
         List<ModelPreset.Message> messages =
                 Fields.list(body, "messages").stream().map(Modelfile::message).toList();
         JsonNode given = body.path("parameters");
@@ -86,6 +86,21 @@ final class Modelfile {
             throw ApiException.wrong("messages", "each of messages needs the role system, user or assistant");
         }
         return new ModelPreset.Message(role, optional(message, "content"));
+    }
+
+    /** Where a renderer is named, Ollama writes the prompt by code of its own, and the template is a placeholder. */
+    private static String ownTemplate(ObjectNode body, Consumer<String> notes) {
+        String source = optional(body, "template");
+        if (!optional(body, "renderer").isEmpty()) {
+            notes.accept("the model's own chat template is used, in place of the renderer"
+                    + (source.isEmpty() ? "" : " and its template"));
+            return "";
+        }
+        if (source.replaceAll("[\\s-]", "").equals("{{.Prompt}}")) {
+            notes.accept(
+                    "this template gives the model bare text, without roles or a system prompt; leave it out to keep the model's chat format");
+        }
+        return source;
     }
 
     private static String template(String source) {

@@ -16,6 +16,7 @@ import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.Pictures;
+import shoal.verticles.hub.ModelfileText;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.node.StringNode;
 
@@ -62,7 +63,7 @@ record OllamaModels(Pictures pictures) {
         ModelFacts facts = card.facts();
         String family = facts.architecture();
         ObjectNode json = entry(card)
-                .put("modelfile", "")
+                .put("modelfile", ModelfileText.write(ModelName.tagged(card.name()), card.preset()))
                 .put("parameters", parameters(card))
                 .put("template", facts.chatTemplate());
         if (!card.preset().system().isEmpty()) {

@@ -71,4 +71,11 @@ final class ModelfileTest {
         assertEquals(List.of("these parameters have no effect here: num_gpu"), notes);
         assertThrows(ApiException.class, () -> read("{'parameters':{'top_p':7}}", first));
     }
+
+    @Test
+    void thePlaceholderBesideARendererLeavesTheChatFormat() {
+        assertEquals(ModelPreset.NONE, read("{'template':'{{ .Prompt }}','renderer':'qwen3-coder'}", ModelPreset.NONE));
+        read("{'template':'{{ .Prompt }}'}", ModelPreset.NONE);
+        assertEquals(2, notes.size(), "each is told: " + notes);
+    }
 }

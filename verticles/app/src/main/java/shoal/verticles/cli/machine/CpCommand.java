@@ -7,9 +7,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import shoal.codec.base.ModelName;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.cli.common.ErrorLine;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Gives a model a second name, which shares its weights. */
@@ -48,14 +46,7 @@ public final class CpCommand extends ModelsCommand {
             }
             body.withObjectProperty("parameters").put(each.getKey(), each.getValue());
         }
-        boolean replaces = swarm.named(name)
-                .filter(entry -> ModelName.areSame(entry.path("name").asString(), name))
-                .isPresent();
-        swarm.call("/api/create", body);
-        System.out.println(
-                json
-                        ? swarm.require(name).toString()
-                        : ErrorLine.printable(name + " is a copy of " + original
-                                + (replaces ? ", in place of the model that had this name" : "")));
+        String made = swarm.create(name, body);
+        System.out.println(json ? swarm.require(name).toString() : made);
     }
 }

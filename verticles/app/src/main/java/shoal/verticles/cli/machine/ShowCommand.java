@@ -24,6 +24,15 @@ public final class ShowCommand extends ModelsCommand {
     @Option(names = "--template", description = "Print its chat template alone.")
     private boolean template;
 
+    @Option(names = "--modelfile", description = "Print a Modelfile of it, to edit for shoal create.")
+    private boolean modelfile;
+
+    @Option(names = "--parameters", description = "Print its parameters alone.")
+    private boolean parameters;
+
+    @Option(names = "--system", description = "Print its system prompt alone.")
+    private boolean system;
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         JsonNode entry = swarm.require(model);
@@ -33,10 +42,16 @@ public final class ShowCommand extends ModelsCommand {
         ObjectNode shown = ((ObjectNode) swarm.call(
                         "/api/show", SwarmModels.about(entry.path("name").asString())))
                 .setAll((ObjectNode) entry);
-        if (json || template) {
-            System.out.println(json ? shown.toString() : shown.path("template").asString());
-            return;
-        }
+        String part =
+                template ? "template" : modelfile ? "modelfile" : parameters ? "parameters" : system ? "system" : null;
+        System.out.println(
+                json
+                        ? shown.toString()
+                        : part == null ? table(shown) : shown.path(part).asString(""));
+    }
+
+    /** @param shown the answer of {@code /api/show}, perhaps with the fields of the model's entry */
+    public static String table(JsonNode shown) {
         String family = shown.at("/details/family").asString();
         var rows = new ArrayList<List<String>>();
         BiConsumer<String, String> add = (title, text) -> {
@@ -56,8 +71,8 @@ public final class ShowCommand extends ModelsCommand {
         add.accept("capabilities", joined(shown.path("capabilities"), ", "));
         add.accept("parameters", shown.path("parameters").asString(""));
         add.accept("system", shown.path("system").asString(""));
-        add.accept("on disk", String.join("\n", ListCommand.disks(entry)));
-        add.accept("state", ListCommand.trouble(entry));
-        System.out.println(Columns.of(rows));
+        add.accept("on disk", String.join("\n", ListCommand.disks(shown)));
+        add.accept("state", shown.has("state") ? ListCommand.trouble(shown) : "");
+        return Columns.of(rows);
     }
 }

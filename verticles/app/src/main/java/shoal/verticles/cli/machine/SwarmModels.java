@@ -174,6 +174,28 @@ public record SwarmModels(SwarmPage page, MachineStore machine) {
         return require(typed);
     }
 
+    /** Returns a line that says what was made. @param body of {@code /api/create} */
+    public String create(String name, ObjectNode body) throws IOException, InterruptedException {
+        boolean replaces = named(name)
+                .filter(entry -> ModelName.areSame(entry.path("name").asString(), name))
+                .isPresent();
+        page.call("POST", "/api/create", body.put("model", name), Map.of(), step -> {
+            if (!step.path("status").asString("").equals("success")) {
+                note(step.path("status").asString(""));
+            }
+        });
+        String original = body.path("from").asString();
+        return ErrorLine.printable(
+                ModelName.areSame(name, original)
+                        ? name + " is changed"
+                        : name + " is a copy of " + original
+                                + (replaces ? ", in place of the model that had this name" : ""));
+    }
+
+    static void note(String text) {
+        System.err.println(TerminalSize.now().wrap(ErrorLine.printable(text)));
+    }
+
     public void delete(String name, boolean sourcesOnly) throws IOException, InterruptedException {
         page.call("DELETE", "/api/delete", about(name).put("sources_only", sourcesOnly), Map.of(), _ -> {});
     }

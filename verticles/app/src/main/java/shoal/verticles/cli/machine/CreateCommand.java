@@ -1,0 +1,89 @@
+package shoal.verticles.cli.machine;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.codec.base.MalformedException;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.TextFile;
+import shoal.verticles.hub.ModelResolver;
+import shoal.verticles.hub.ModelfileText;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Makes a model from Ollama's Modelfile. Unlike Ollama's own command it uploads nothing: a file after FROM is pulled from where it lies. */
+@Command(
+        name = "create",
+        description =
+                "Make a model from a Modelfile: another model or a file, with a system prompt and other defaults.",
+        mixinStandardHelpOptions = true)
+public final class CreateCommand extends ModelsCommand {
+    private static final String USUAL = "Modelfile";
+
+    @Parameters(paramLabel = "NAME", description = "What the model is called.")
+    private String name = "";
+
+    @Option(
+            names = {"-f", "--file"},
+            paramLabel = "FILE",
+            description = "The Modelfile (default: ./Modelfile).")
+    private Path file = Path.of(USUAL);
+
+    @Option(
+            names = {"-q", "--quantize"},
+            paramLabel = "TYPE",
+            description = "The type that safetensors after FROM are converted to, such as Q4_K_M.")
+    private @Nullable String type;
+
+    private ObjectNode body = SwarmModels.about("");
+
+    /** A faulty Modelfile starts no machine. */
+    @Override
+    SwarmModels swarm() throws IOException, InterruptedException {
+        file = Files.isDirectory(file) ? file.resolve(USUAL) : file;
+        Path ofNotepad = Path.of(file + ".txt");
+        file = Files.notExists(file) && Files.exists(ofNotepad) ? ofNotepad : file;
+        if (Files.notExists(file)) {
+            throw new IOException(
+                    file + " does not exist. Write one that begins with FROM MODEL, or name yours with -f FILE.");
+        }
+        try {
+            body = ModelfileText.read(TextFile.read(file), SwarmModels::note);
+        } catch (MalformedException wrong) {
+            throw new MalformedException(file + ": " + wrong.getMessage(), wrong);
+        }
+        body.put("from", source(file, body.path("from").asString()));
+        return SwarmModels.starting(store);
+    }
+
+    /** A path is relative to the Modelfile's folder. What is no file there is a model's name. */
+    static String source(Path modelfile, String from) throws IOException {
+        try {
+            Path beside = modelfile
+                    .toAbsolutePath()
+                    .resolveSibling(Home.ofUser().expand(from))
+                    .normalize();
+            if (ModelResolver.isPath(beside.toString())) {
+                return beside.toString();
+            }
+            if (from.matches("(?s)(\\.{0,2}|~|\\w:)[/\\\\].*")) {
+                throw new IOException(modelfile + ": FROM names " + beside
+                        + ", which does not exist. A path begins at the Modelfile's folder.");
+            }
+        } catch (InvalidPathException noPath) {
+            // Windows allows no colon in a path, and most names have one.
+        }
+        return from;
+    }
+
+    @Override
+    void run(SwarmModels swarm) throws IOException, InterruptedException {
+        String original = swarm.obtain(body.path("from").asString() + (type == null ? "" : ":" + type), store);
+        String made = swarm.create(name, body.put("from", original));
+        System.out.println(json ? swarm.require(name).toString() : made);
+    }
+}
