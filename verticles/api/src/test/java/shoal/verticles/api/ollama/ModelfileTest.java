@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.FieldTable;
 import shoal.verticles.api.http.Replies;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -24,8 +25,9 @@ final class ModelfileTest {
     private final List<String> notes = new ArrayList<>();
 
     private ModelPreset read(String json, ModelPreset from) {
-        return Modelfile.read((ObjectNode) JsonMapper.shared().readTree(json.replace('\'', '"')), notes::add)
-                .apply(from);
+        var body = (ObjectNode) JsonMapper.shared().readTree(json.replace('\'', '"'));
+        FieldTable.of("/api/create").apply(body); // It removes the fields that the table calls ignored.
+        return Modelfile.read(body, notes::add).apply(from);
     }
 
     private String prompt(String template) {

@@ -1,0 +1,27 @@
+package shoal.verticles.cli.machine;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class CreateCommandTest {
+    @Test
+    void aFileAfterFromLiesBesideTheModelfile(@TempDir Path folder) throws IOException {
+        Path modelfile = folder.resolve("Modelfile");
+        String model = Files.createFile(folder.resolve("my model.gguf")).toString();
+        for (String from : List.of("my model.gguf", "./my model.gguf", model)) {
+            assertEquals(model, CreateCommand.source(modelfile, from));
+        }
+        assertEquals(folder.toString(), CreateCommand.source(modelfile, "."));
+        for (String name : List.of("qwen3:8b", "hf.co/a/b:Q4_K_M", "pulled.gguf")) {
+            assertEquals(name, CreateCommand.source(modelfile, name));
+        }
+        assertThrows(IOException.class, () -> CreateCommand.source(modelfile, "./other.gguf"));
+    }
+}
