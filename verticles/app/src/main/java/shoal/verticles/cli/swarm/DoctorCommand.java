@@ -20,6 +20,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -68,6 +70,10 @@ public final class DoctorCommand implements Callable<Integer> {
 
     private static final String BUNDLED_MODEL = "/models/stories-q8_0.gguf";
     private static final String MODELS = "models";
+
+    /** Checks that share one line on a terminal when they are in order, so that the first line stays on the screen. */
+    private static final String ROUTINE = "vector module|hashing|native QUIC|(UDP|TCP) port .*|IPv6|bundled model";
+
     private static final int JAVA_NEEDED = 25;
     private static final long MEMORY_NEEDED = 512L << 20;
     private static final long DISK_NEEDED = 64L << 20;
@@ -534,8 +540,18 @@ public final class DoctorCommand implements Callable<Integer> {
         findings.stream()
                 .filter(finding -> finding.what().equals(MODELS))
                 .forEach(finding -> System.out.println(size.wrap(finding.text()) + "\n"));
-        findings.stream()
-                .filter(finding -> !finding.what().equals(MODELS))
+        List<Finding> routine = findings.stream()
+                .filter(finding -> TerminalSize.isTerminal()
+                        && finding.verdict() == Verdict.OK
+                        && finding.what().matches(ROUTINE))
+                .toList();
+        var folded = new Finding(
+                "also",
+                Verdict.OK,
+                routine.stream().map(Finding::what).collect(Collectors.joining(", ")) + " (--json has the details)",
+                null);
+        Stream.concat(findings.stream(), routine.isEmpty() ? Stream.empty() : Stream.of(folded))
+                .filter(finding -> !finding.what().equals(MODELS) && !routine.contains(finding))
                 .sorted(Comparator.comparing(Finding::verdict).reversed())
                 .forEach(finding -> System.out.println(size.wrap(
                         String.format(
