@@ -4,12 +4,16 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.sun.net.httpserver.HttpServer;
+import java.awt.image.BufferedImage;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.lang.foreign.MemorySegment;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,9 +23,12 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import javax.imageio.ImageIO;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +38,7 @@ import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The commands that sample and talk, in this process with the bundled model. */
 class ChatCommandTest {
@@ -335,8 +343,88 @@ class ChatCommandTest {
                 "3",
                 "--json");
         assertEquals(0, exit, err);
-        assertTrue(err.contains("but the context length is 512; /reset forgets it"), err);
+        assertTrue(err.contains("but the context length is 512; send a part of it"), err);
         assertEquals(1, out.lines().count(), "the next question is answered: " + out);
+    }
+
+    @Test
+    void aLongChatLosesItsOldestTurns() {
+        run(("word ".repeat(30) + "\n").repeat(8), "chat G/model.gguf --tokens 2 --json".split(" "));
+        assertEquals(8, out.lines().count(), err);
+        assertEquals(
+                1, err.lines().filter(line -> line.contains("oldest turns")).count(), err);
+    }
+
+    @Test
+    void setChangesWhatTheOptionsChose() {
+        run("Hi\n", "chat G/model.gguf --json --temperature 2 --seed 7 --tokens 5 --system Sing.".split(" "));
+        String byOptions = out;
+        run(
+                "/set parameter temperature 2\n/set seed=7\n/set parameter num_predict 5\n/set system \"Sing.\"\n"
+                        + "/set parameter top_p 7\n/set parameter temprature 1\n/save it\n/show info\nHi\n",
+                "chat G/model.gguf --json --temperature 0 --tokens 1".split(" "));
+        assertEquals(byOptions, out);
+        for (String said : List.of("top_p cannot be '7'", "Did you mean temperature?", "shoal run ", "512 tokens")) {
+            assertTrue(err.contains(said), err);
+        }
+    }
+
+    @Test
+    void takesOllamasOptionsForFormatAndThoughts() throws IOException {
+        run("Hi\n/set format {\"const\":2}\nHi\n", "chat", "G/model.gguf", "--format", "{\"const\":1}");
+        assertEquals(List.of("1", "2"), List.of(out.strip().split("\\s+")), err);
+        run("Hi\n", "chat", "G/model.gguf", "--hidethinking", "--grammar", "root ::= \"<think>Hm</think>Yes\"");
+        assertFalse((out + err).contains("Hm"), err);
+        Files.writeString(given.resolve("think.jinja"), """
+                {% if messages[-1].content == 'Hi' %}{{ raise_exception(enable_thinking ~ ' ' ~ reasoning_effort) }}{% endif %}\
+                {% for m in messages %}{{ m.content }}{% endfor %}""");
+        Map.of("--think", "True medium", "--think=high", "True high", "--think false", "False low")
+                .forEach((option, told) -> {
+                    run("Hi\n", ("chat --template G/think.jinja " + option + " G/model.gguf").split(" "));
+                    assertTrue(err.contains(told), err);
+                });
+        run("", "run", "none", "--think=much");
+        assertTrue(err.contains("think is 'much'"), err);
+    }
+
+    @Test
+    void aSwarmIsSentWhatIsSetAndNothingElse() throws IOException {
+        List<JsonNode> asked = new CopyOnWriteArrayList<>();
+        HttpServer swarm = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        Map.of(
+                        "/api/show", "{'parameters':'num_ctx 400','capabilities':['vision','thinking']}",
+                        "/v1/chat/completions", "data: {'choices':[{'delta':{'content':'Yes'}}]}\n\ndata: [DONE]\n\n")
+                .forEach((route, answer) -> swarm.createContext(route, exchange -> {
+                    try (exchange) {
+                        if (JSON.readTree(exchange.getRequestBody()) instanceof ObjectNode body
+                                && body.has("messages")) {
+                            asked.add(body.without(List.of("model", "stream", "stream_options")));
+                        }
+                        exchange.sendResponseHeaders(200, 0);
+                        exchange.getResponseBody()
+                                .write(answer.replace('\'', '"').getBytes(StandardCharsets.UTF_8));
+                    }
+                }));
+        Path picture = given.resolve("a.png");
+        ImageIO.write(new BufferedImage(8, 8, BufferedImage.TYPE_INT_RGB), "png", picture.toFile());
+        swarm.start();
+        try {
+            run(
+                    "// Hi\n/set nothink\n/set format json\n/set parameter top_k 3\n/set parameter stop \"a b\" c\n"
+                            + picture + " shows what?\n",
+                    "chat",
+                    "--at",
+                    "127.0.0.1:" + swarm.getAddress().getPort());
+        } finally {
+            swarm.stop(0);
+        }
+        assertEquals(
+                JSON.readTree("{\"messages\":[{\"role\":\"user\",\"content\":\"// Hi\"}]}"), asked.getFirst(), err);
+        assertEquals(
+                "image_url", asked.getLast().at("/messages/2/content/0/type").asString(), err);
+        assertEquals(JSON.readTree("""
+                        {"top_k":3,"stop":["a b","c"],"reasoning_effort":"none","json_schema":{"type":"object"},
+                         "truncate_prompt_tokens":300,"num_ctx":300}"""), ((ObjectNode) asked.getLast()).without("messages"));
     }
 
     @Test

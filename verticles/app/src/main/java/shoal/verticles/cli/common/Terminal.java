@@ -70,9 +70,20 @@ public final class Terminal {
 
     /** Java's console is missing as soon as one of input and output is a pipe, even if the other is a terminal. */
     private static boolean isDevice(String stream, WindowsConsole onWindows) {
-        if (System.console() != null && System.console().isTerminal()) {
-            return true;
-        }
+        return System.console() != null && System.console().isTerminal() || isOwnDevice(stream, onWindows);
+    }
+
+    /** Whether a terminal that obeys control sequences shows standard output, wherever the input comes from. */
+    public static boolean showsOutput() {
+        return isDevice("/dev/stdout", WindowsConsole.OUTPUT) && !"dumb".equals(System.getenv("TERM"));
+    }
+
+    /** Whether it shows standard error too. */
+    public static boolean showsErrors() {
+        return showsOutput() && isOwnDevice("/dev/stderr", WindowsConsole.ERROR);
+    }
+
+    private static boolean isOwnDevice(String stream, WindowsConsole onWindows) {
         try {
             if (Windows.IS_HERE) {
                 return onWindows.isConsole();

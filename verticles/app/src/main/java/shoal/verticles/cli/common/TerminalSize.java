@@ -1,7 +1,9 @@
 package shoal.verticles.cli.common;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.function.IntSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -11,6 +13,7 @@ import shoal.bridge.library.WindowsConsole;
 /** How much the terminal shows at once. */
 public record TerminalSize(int rows, int columns) {
     private static final TerminalSize USUAL = new TerminalSize(24, 80);
+    private static final long MEASURE_NANOS = 500_000_000;
 
     public static boolean isTerminal() {
         return System.console() != null && System.console().isTerminal() && !"dumb".equals(System.getenv("TERM"));
@@ -18,16 +21,36 @@ public record TerminalSize(int rows, int columns) {
 
     /** A file or a program takes lines of any length. */
     public static TerminalSize now() {
-        if (!isTerminal()) {
-            return new TerminalSize(Integer.MAX_VALUE, Integer.MAX_VALUE);
-        }
+        return isTerminal()
+                ? measure(ProcessBuilder.Redirect.INHERIT)
+                : new TerminalSize(Integer.MAX_VALUE, Integer.MAX_VALUE);
+    }
+
+    /** The columns of the process's terminal, also where the input is a pipe. Measuring starts a process, so it is done twice a second at most. */
+    public static IntSupplier followColumns() {
+        return new IntSupplier() {
+            private long dueNanos = System.nanoTime();
+            private int columns;
+
+            @Override
+            public int getAsInt() {
+                if (System.nanoTime() - dueNanos >= 0) {
+                    columns = measure(ProcessBuilder.Redirect.from(new File("/dev/tty"))).columns;
+                    dueNanos = System.nanoTime() + MEASURE_NANOS;
+                }
+                return columns;
+            }
+        };
+    }
+
+    private static TerminalSize measure(ProcessBuilder.Redirect terminal) {
         try {
             if (Windows.IS_HERE) {
                 WindowsConsole.Window window = WindowsConsole.OUTPUT.window();
                 return new TerminalSize(window.rows(), window.columns());
             }
             Process stty = new ProcessBuilder("stty", "size")
-                    .redirectInput(ProcessBuilder.Redirect.INHERIT)
+                    .redirectInput(terminal)
                     .redirectError(ProcessBuilder.Redirect.DISCARD)
                     .start();
             Matcher size = Pattern.compile("([1-9]\\d{0,4}) ([1-9]\\d{0,4})\\s*")

@@ -1,5 +1,6 @@
 package shoal.verticles.cli.machine;
 
+import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -17,9 +18,12 @@ import tools.jackson.databind.JsonNode;
 final class PullHeaders {
     private PullHeaders() {}
 
-    static Map<String, String> of(MachineStore machine, Map<String, String> shell, Consumer<String> notes)
+    static Map<String, String> of(@Nullable MachineStore machine, Map<String, String> shell, Consumer<String> notes)
             throws IOException {
         var headers = new HashMap<>(Map.of(LocalProof.HEADER, LocalProof.value()));
+        if (machine == null) {
+            return headers;
+        }
         JsonNode there;
         try {
             there = machine.give(Orders.order("variables"));

@@ -62,11 +62,14 @@ public final class ShowCommand extends ModelsCommand {
             }
         };
         add.accept("name", shown.path("name").asString());
-        add.accept("architecture", family + ", " + shown.path("model_info").path(family + ".block_count") + " layers");
-        add.accept(
-                "weights",
-                ByteSize.text(shown.path("size").asLong(0)) + " in "
-                        + shown.at("/details/quantization_level").asString().replaceFirst("/.*", ""));
+        JsonNode layers = shown.path("model_info").path(family + ".block_count");
+        add.accept("architecture", family + (layers.isNumber() ? ", " + layers + " layers" : ""));
+        if (shown.has("size")) {
+            add.accept(
+                    "weights",
+                    ByteSize.text(shown.path("size").asLong(0)) + " in "
+                            + shown.at("/details/quantization_level").asString().replaceFirst("/.*", ""));
+        }
         add.accept("context", shown.path("model_info").path(family + ".context_length") + " tokens");
         add.accept("capabilities", joined(shown.path("capabilities"), ", "));
         add.accept("parameters", shown.path("parameters").asString(""));

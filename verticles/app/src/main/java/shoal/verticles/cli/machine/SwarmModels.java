@@ -1,5 +1,6 @@
 package shoal.verticles.cli.machine;
 
+import org.jspecify.annotations.Nullable;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -22,7 +23,12 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The swarm's models, through the HTTP API of the machine that runs here. */
-public record SwarmModels(SwarmPage page, MachineStore machine) {
+public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
+    /** For a swarm that is known by its address alone. */
+    public SwarmModels(SwarmPage page) {
+        this(page, null);
+    }
+
     public static SwarmModels of(MachineStore machine) throws IOException {
         return new SwarmModels(SwarmPage.of(machine, null), machine);
     }
@@ -60,6 +66,10 @@ public record SwarmModels(SwarmPage page, MachineStore machine) {
     /** The entries of {@code /v1/shoal/models}. */
     List<JsonNode> all() throws IOException, InterruptedException {
         return page.get("models").path("models").valueStream().toList();
+    }
+
+    public List<String> names() throws IOException, InterruptedException {
+        return rows().stream().map(Row::name).toList();
     }
 
     private record Row(JsonNode json) implements ModelName.Named {

@@ -1,7 +1,6 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
-import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -29,28 +28,32 @@ import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.model.text.reply.ChatFormat;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyDecoder;
+import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.bridge.model.text.reply.ToolSignatures;
 import shoal.bridge.vision.PictureInput;
 import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.base.Bounds;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.ExitCodes;
-import shoal.verticles.cli.common.Output;
-import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.hub.ModelfileText;
 import shoal.verticles.launcher.TemplateFile;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** A conversation in the terminal, with a running swarm or with a model file in this process. */
 @Command(
         name = "chat",
         description =
-                "Talk in the terminal with this machine's swarm, or with a MODEL in this process. Ctrl-C stops a reply, Ctrl-D or /quit ends.",
+                "Talk in the terminal with this machine's swarm, or with a MODEL in this process. Ctrl-C stops a reply, Ctrl-D or /bye ends.",
         mixinStandardHelpOptions = true)
 public final class ChatCommand implements Callable<Integer> {
     @Spec
@@ -92,8 +95,8 @@ public final class ChatCommand implements Callable<Integer> {
             description = "A Jinja chat template, instead of the model's own.")
     private @Nullable Path template;
 
-    @Option(names = "--system", paramLabel = "TEXT", description = "What the model is told before all.")
-    private @Nullable String system;
+    @Mixin
+    private final ChatSettings settings = new ChatSettings();
 
     @Option(
             names = "--tokens",
@@ -135,25 +138,27 @@ public final class ChatCommand implements Callable<Integer> {
             description = "Most tokens of one picture; fewer are faster (default: the projector's limit).")
     private int pictureTokens;
 
-    @Option(names = "--json", description = "Print one JSON object for each reply, and nothing else.")
-    private boolean json;
-
     private ModelPreset preset = ModelPreset.NONE;
     private final AtomicBoolean interrupted = new AtomicBoolean();
-    private final PrintStream out = Terminal.forModelText();
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, InterruptedException {
         if (tokens < 1) {
             throw new IllegalArgumentException("--tokens is " + tokens + ", allowed are 1 or more");
         }
         Bounds.requireRange("--picture-tokens", pictureTokens, 0, ProjectorConfig.MAX_TOKENS);
         prefixOptions.check();
-        Sampling asked = samplingOptions.sampling(json);
+        settings.readOptions();
+        Sampling asked = samplingOptions.sampling(settings.json);
+        if (!asked.grammar().isEmpty()) {
+            SwarmRequest.requireNone(
+                    spec, Stream.of("--format"), "do not go with a grammar or --json-schema; take one of them");
+        }
         if (at != null || !named.isGiven()) {
             return withSwarm(asked);
         }
-        SwarmRequest.requireNone(spec, Stream.of("--store", "--api-key-file"), "go with a swarm; leave MODEL out");
+        SwarmRequest.requireNone(
+                spec, Stream.of("--store", "--api-key-file", "--keep-alive"), "go with a swarm; leave MODEL out");
         String source = template == null ? null : TemplateFile.read(template);
         preset = Models.preset(named.model(), System.getenv());
         tokens = samplingOptions.tokenLimit(tokens, preset);
@@ -178,19 +183,22 @@ public final class ChatCommand implements Callable<Integer> {
             if (projectorOptions.isNamed()) {
                 images.projector();
             }
-            var loop = new ChatLoop(out, json, system);
-            loop.greet(() -> interrupted.set(true));
             display.cancelWhen(interrupted::get);
             // A sibling that is found later takes some of the room.
             IntSupplier contextLength =
                     () -> Math.min(local.generator().contextLength(), computeOptions.mostPositions(local));
             Sampling sampling = samplingOptions.withRecommended(asked, local.header(), preset);
             var conversation = new LocalConversation(
-                    local.generator(), context, contextLength, format, sampling, drafter, images, display);
-            try (ChatInput in = loop.openInput()) {
-                display.showIn(in);
-                loop.converse(conversation, in);
-            }
+                    local.header(),
+                    local.generator(),
+                    context,
+                    contextLength,
+                    format,
+                    sampling,
+                    drafter,
+                    images,
+                    display);
+            new ChatLoop(conversation).converse(display::showIn);
             if (ChatInput.isTyped()) {
                 display.leave();
             } else {
@@ -201,7 +209,7 @@ public final class ChatCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private int withSwarm(Sampling asked) throws IOException {
+    private int withSwarm(Sampling asked) throws IOException, InterruptedException {
         SwarmRequest.requireNone(
                 spec,
                 Stream.concat(
@@ -213,17 +221,14 @@ public final class ChatCommand implements Callable<Integer> {
         if (spec.commandLine().getParseResult().hasMatchedOption("--tokens")) {
             fields.put("max_tokens", tokens);
         }
-        var conversation = new SwarmConversation(swarm.page(at, "name a model: shoal chat MODEL"), fields, out, json);
-        var loop = new ChatLoop(out, json, system);
-        loop.greet(conversation::stop);
-        try (ChatInput in = loop.openInput()) {
-            loop.converse(conversation, in);
-        }
+        var conversation = new SwarmConversation(swarm.page(at, "name a model: shoal chat MODEL"), fields, settings);
+        new ChatLoop(conversation).converse(_ -> {});
         return conversation.hasFailed() && !ChatInput.isTyped() ? ExitCodes.FAILURE : CommandLine.ExitCode.OK;
     }
 
     /** Keeps the model's state for the messages so far. */
     private final class LocalConversation extends Conversation {
+        private final Gguf header;
         private final LocalGenerator generator;
         private final LocalGenerator.Context context;
         private final IntSupplier mostPositions;
@@ -233,9 +238,12 @@ public final class ChatCommand implements Callable<Integer> {
 
         private final ChatImages images;
         private final ArrivalDisplay display;
-        private long seed;
+
+        /** How many of the oldest messages the model no longer sees. */
+        private int forgotten;
 
         LocalConversation(
+                Gguf header,
                 LocalGenerator generator,
                 LocalGenerator.Context context,
                 IntSupplier mostPositions,
@@ -244,6 +252,8 @@ public final class ChatCommand implements Callable<Integer> {
                 Drafter drafter,
                 ChatImages images,
                 ArrivalDisplay display) {
+            super(ChatCommand.this.settings);
+            this.header = header;
             this.display = display;
             this.images = images;
             this.generator = generator;
@@ -252,11 +262,50 @@ public final class ChatCommand implements Callable<Integer> {
             this.format = format;
             this.sampling = sampling;
             this.drafter = drafter;
-            this.seed = sampling.seed();
         }
 
         @Override
-        void addImage(String file) throws IOException {
+        JsonNode describe() {
+            String family = String.valueOf(header.text("general.architecture"));
+            ObjectNode shown = JsonMapper.shared()
+                    .createObjectNode()
+                    .put("name", named.model())
+                    .put("system", preset.system())
+                    .put("template", format.template().source())
+                    .put("parameters", "num_ctx " + mostPositions.getAsInt())
+                    .put("modelfile", ModelfileText.write(named.model(), preset));
+            shown.putObject("details").put("family", family);
+            shown.putObject("model_info").put(family + ".context_length", mostPositions.getAsInt());
+            ArrayNode capabilities = shown.putArray("capabilities").add("completion");
+            if (format.thinks()) {
+                capabilities.add("thinking");
+            }
+            return shown;
+        }
+
+        @Override
+        SwarmModels swarm() throws IOException {
+            throw new IOException("this model runs in no swarm. To save chats and change models, start with: shoal run "
+                    + named.model());
+        }
+
+        @Override
+        void use(String model) {
+            throw new IllegalStateException("there is no swarm to name another model");
+        }
+
+        @Override
+        void stop() {
+            interrupted.set(true);
+        }
+
+        @Override
+        boolean sees() throws IOException {
+            return images.projector() != null;
+        }
+
+        @Override
+        void addImage(Path file) throws IOException {
             interrupted.set(false);
             images.add(file, mostPositions.getAsInt(), interrupted::get);
         }
@@ -277,39 +326,86 @@ public final class ChatCommand implements Callable<Integer> {
         }
 
         @Override
-        void reset(@Nullable String first) {
+        void reset() {
             images.clear();
-            super.reset(first);
+            forgotten = 0;
+            super.reset();
         }
 
         @Override
-        boolean vary() {
-            boolean differs = sampling.isRandom() || interrupted.get();
-            seed += differs ? 1 : 0;
-            return differs;
+        boolean mayVary() {
+            return sampling().isRandom() || interrupted.get();
+        }
+
+        private Sampling sampling() {
+            ModelPreset set = settings.preset();
+            Sampling chosen = set.sampling().applyTo(SamplingOptions.withOthers(sampling, set.otherSampling()));
+            return chosen.withSeed(chosen.seed() + variation);
+        }
+
+        /** Leaves out the oldest turns until so many tokens hold the rest, or only the question is left. */
+        private PicturePrompt prompt(int most) {
+            Map<String, Object> variables = settings.effort instanceof String effort
+                    ? Map.of(
+                            "reasoning_effort",
+                            effort.equals("none") ? "low" : effort,
+                            "enable_thinking",
+                            !effort.equals("none"),
+                            "thinking",
+                            !effort.equals("none"))
+                    : Map.of();
+            int first = settings.system == null ? 0 : 1;
+            int earlier = messages.size() - first - 1;
+            for (forgotten = Math.min(forgotten, earlier); ; forgotten += 2) {
+                var seen = new ArrayList<>(messages);
+                seen.subList(first, first + forgotten).clear();
+                PicturePrompt prompt = images.prompt(format, preset.complete(seen), variables, generator.tokenizer());
+                if (prompt.tokens().size() <= most || forgotten >= earlier) {
+                    return prompt;
+                }
+            }
         }
 
         @Override
         boolean reply() {
-            PicturePrompt prompt = images.prompt(format, preset.complete(messages), generator.tokenizer());
-            List<Integer> ids = prompt.tokens();
+            ModelPreset set = settings.preset();
+            int limit = set.maxTokens() > 0
+                    ? set.maxTokens()
+                    : set.parameters().containsKey("num_predict") ? Integer.MAX_VALUE : tokens;
             int contextLength = mostPositions.getAsInt();
+            int window = (int)
+                    Math.min(contextLength, set.parameters().getOrDefault(ChatSettings.CONTEXT, Double.MAX_VALUE));
+            int forgottenBefore = forgotten;
+            PicturePrompt prompt = prompt(window - Math.min(limit, window / ANSWER_PART));
+            List<Integer> ids = prompt.tokens();
             int room = contextLength - ids.size();
             if (room < 1) {
+                forgotten = forgottenBefore;
                 throw new IllegalArgumentException(
-                        "the conversation has " + ids.size() + " tokens, but the context length is " + contextLength
-                                + "; /reset forgets it, /undo the last question");
+                        "the message has " + ids.size() + " tokens with the system prompt, but the context length is "
+                                + contextLength + "; send a part of it");
+            }
+            if (forgotten > 0) {
+                tellForgetting();
             }
             context.show(images.feed(prompt));
-            List<String> stops = stop == null ? preset.stop() : stop;
-            ReplyDecoder decoder =
-                    format.decoder(ids, Continuation.NONE, ToolSignatures.NONE, stops, sampling.grammar());
-            var reply = new ChatReply(json ? null : out);
+            List<String> stops = !set.stop().isEmpty() ? set.stop() : stop == null ? preset.stop() : stop;
+            Sampling chosen = settings.schema instanceof JsonNode schema
+                    ? sampling()
+                            .withGrammar(format.grammar(
+                                    ids,
+                                    Continuation.NONE,
+                                    null,
+                                    ToolChoice.AUTO,
+                                    JsonMapper.shared().treeToValue(schema, Object.class)))
+                    : sampling();
+            ReplyDecoder decoder = format.decoder(ids, Continuation.NONE, ToolSignatures.NONE, stops, chosen.grammar());
+            var reply = new ChatReply(settings);
             var logprobs = new ArrayList<Map<String, Object>>();
             var request = new GenerationRequest(
                     ids.stream().mapToInt(Integer::intValue).toArray(),
-                    Math.min(tokens, room),
-                    sampling.withSeed(seed),
+                    Math.min(limit, room),
+                    chosen,
                     List.of(), // The decoder applies them, since it knows the answer from the thoughts.
                     drafter,
                     false);
@@ -332,35 +428,35 @@ public final class ChatCommand implements Callable<Integer> {
             reply.add(decoder.end());
             messages.add(reply.message());
             Generation.Stop stopped = decoder.stopText() == null ? generation.stop() : Generation.Stop.STOP;
-            tell(generation, stopped, logprobs, room);
+            end(reply, generation, stopped, logprobs, room);
             return stopped == Generation.Stop.CANCELLED && generation.tokens().isEmpty();
         }
 
-        private void tell(
-                Generation generation, Generation.Stop stopped, List<Map<String, Object>> logprobs, int room) {
-            if (json) {
-                Map<String, Object> reply = new LinkedHashMap<>(messages.getLast());
-                reply.put("prompt_tokens", generation.promptTokens().size());
-                reply.put("tokens", generation.tokens().size());
-                prefixOptions.tell(reply);
-                reply.put("stopped", stopped.name().toLowerCase(Locale.ROOT));
-                if (sampling.logprobs() > 0) {
-                    reply.put("logprobs", logprobs);
-                }
-                Output.show(out, JsonMapper.shared().writeValueAsString(reply) + System.lineSeparator());
-                return;
+        private void end(
+                ChatReply reply,
+                Generation generation,
+                Generation.Stop stopped,
+                List<Map<String, Object>> logprobs,
+                int room) {
+            var told = new LinkedHashMap<String, Object>();
+            told.put("prompt_tokens", generation.promptTokens().size());
+            told.put("tokens", generation.tokens().size());
+            prefixOptions.tell(told);
+            told.put("stopped", stopped.name().toLowerCase(Locale.ROOT));
+            if (sampling.logprobs() > 0) {
+                told.put("logprobs", logprobs);
             }
-            out.println();
-            switch (stopped) {
-                case EOS, STOP -> {}
-                case CANCELLED -> System.err.println("(stopped)");
-                case LENGTH ->
-                    System.err.println(
-                            generation.tokens().size() == room
-                                    ? "(the context of "
-                                            + (generation.promptTokens().size() + room)
-                                            + " tokens is full; /reset begins anew)"
-                                    : "(ended at " + generation.tokens().size() + " tokens; --tokens allows more)");
+            reply.end(told);
+            if (!settings.json && stopped == Generation.Stop.CANCELLED) {
+                tell("(stopped)");
+            } else if (!settings.json && stopped == Generation.Stop.LENGTH) {
+                tell(
+                        generation.tokens().size() == room
+                                ? "(the context of "
+                                        + (generation.promptTokens().size() + room)
+                                        + " tokens is full; /clear begins anew)"
+                                : "(ended at " + generation.tokens().size()
+                                        + " tokens; --tokens or /set parameter num_predict allows more)");
             }
         }
     }

@@ -9,7 +9,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.text.PictureMarks;
@@ -31,7 +33,8 @@ import shoal.verticles.image.ImageFile;
 /** The images of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
 final class ChatImages {
     interface Finder {
-        @Nullable Path projector() throws IOException;
+        @Nullable
+        Path projector() throws IOException;
     }
 
     private final Finder finder;
@@ -56,7 +59,8 @@ final class ChatImages {
     }
 
     /** Looks for the projector, once. */
-    @Nullable Path projector() throws IOException {
+    @Nullable
+    Path projector() throws IOException {
         if (!looked) {
             looked = true;
             projectorFile = finder.projector();
@@ -73,8 +77,7 @@ final class ChatImages {
     }
 
     /** Encodes an image for the next message. @param room the context length */
-    void add(String typed, int room, BooleanSupplier cancelled) throws IOException {
-        Path path = path(typed);
+    void add(Path path, int room, BooleanSupplier cancelled) throws IOException {
         Path found = projector();
         if (found == null) {
             throw new MalformedException(input.whyBlind("put that file beside the model, or name it with --mmproj"));
@@ -90,7 +93,7 @@ final class ChatImages {
                         + room + "; pass a lower --picture-tokens");
             }
             System.err.println("(reading " + name + ": " + file.width() + " × " + file.height() + " pixels, "
-                    + image.grid().tokens() + " tokens; it goes with your next message)");
+                    + image.grid().tokens() + " tokens)");
             vectors.computeIfAbsent(
                     image, _ -> projector.encode(projector.config().resize(file.decode(), image.grid()), cancelled));
             pending += marks.of(images.size());
@@ -102,19 +105,16 @@ final class ChatImages {
     }
 
     /** A file that is dragged into a terminal comes in quotes, with escaped blanks, or as a URL. */
-    static Path path(String typed) throws IOException {
+    static Optional<Path> find(String typed) {
         String bare = typed.replaceFirst("^[\"'‘“](.*)[\"'’”]$", "$1");
-        for (String form : List.of(
-                typed,
-                bare,
-                bare.replaceAll("\\\\(.)", "$1"),
-                LinkText.decode(bare.replaceFirst("^file://(/(?=\\w:))?", "")))) {
-            if (new File(Home.ofUser().expand(form)).isFile()) {
-                return Home.path(form);
-            }
-        }
-        throw new IOException((typed.isEmpty() ? "no file is named" : bare + " is no file")
-                + "; write /image FILE, and your question in the next line");
+        return Stream.of(
+                        typed,
+                        bare,
+                        bare.replaceAll("\\\\(.)", "$1"),
+                        LinkText.decode(bare.replaceFirst("^file://(/(?=\\w:))?", "")))
+                .filter(form -> new File(Home.ofUser().expand(form)).isFile())
+                .findFirst()
+                .map(Home::path);
     }
 
     /** Puts the images that were added since the last message before this one. */
@@ -129,13 +129,14 @@ final class ChatImages {
         return !attachTo("").isEmpty();
     }
 
-    PicturePrompt prompt(ChatFormat format, List<?> messages, Tokenizer tokenizer) {
+    PicturePrompt prompt(ChatFormat format, List<?> messages, Map<String, Object> variables, Tokenizer tokenizer) {
         return PicturePrompt.of(
-                format.prompt(messages, null, ToolChoice.AUTO, Map.of(), marks), images, input, tokenizer);
+                format.prompt(messages, null, ToolChoice.AUTO, variables, marks), images, input, tokenizer);
     }
 
     /** Null for a prompt without images. */
-    @Nullable PictureFeed feed(PicturePrompt prompt) {
+    @Nullable
+    PictureFeed feed(PicturePrompt prompt) {
         return prompt.spans().isEmpty()
                 ? null
                 : new PictureFeed(prompt, image -> Objects.requireNonNull(vectors.get(image)));

@@ -5,10 +5,13 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.CharacterCodingException;
 import java.util.List;
+import java.util.concurrent.CancellationException;
+import org.jline.keymap.KeyMap;
 import org.jline.reader.EndOfFileException;
 import org.jline.reader.LineReader;
 import org.jline.reader.LineReaderBuilder;
 import org.jline.reader.UserInterruptException;
+import org.jline.reader.Widget;
 import org.jline.reader.impl.DefaultParser;
 import org.jline.reader.impl.LineReaderImpl;
 import org.jline.reader.impl.completer.StringsCompleter;
@@ -20,8 +23,15 @@ import shoal.verticles.config.TextFile;
 
 /** Where the messages of a chat come from. */
 interface ChatInput extends AutoCloseable {
-    /** @return the next line without its end, or null at the end of all */
-    @Nullable String line(String sign) throws IOException;
+    String FIRST_SIGN = "> ";
+    String NEXT_SIGN = "… ";
+
+    /**
+     * @return the next line without its end, or all lines of a paste; null at the end of all
+     * @throws CancellationException if the user drops the message by Ctrl-C
+     */
+    @Nullable
+    String line(String sign) throws IOException;
 
     /** Shows a few characters before the sign, also while a line is typed. Any thread may call it. */
     default void status(String text) {}
@@ -34,14 +44,14 @@ interface ChatInput extends AutoCloseable {
     }
 
     /** The terminal, where there is one; else standard input, without signs. @param commands that the tabulator completes */
-    static ChatInput open(List<String> commands, Runnable stopsReply) {
+    static ChatInput open(List<String> commands, ChatHistory history, Runnable stopsReply) {
         if (isTyped()) {
             try {
                 Terminal terminal = TerminalBuilder.builder().dumb(false).build();
                 if (Windows.IS_HERE) { // There JLine takes the signal over, and would end the process.
                     terminal.handle(Terminal.Signal.INT, _ -> stopsReply.run());
                 }
-                return new Edited(terminal, commands);
+                return new Edited(terminal, commands, history);
             } catch (IOException | IllegalStateException noTerminal) {
                 return new Piped(true); // typed without editing
             }
@@ -55,8 +65,11 @@ interface ChatInput extends AutoCloseable {
         private final LineReaderImpl reader;
         private volatile String status = "";
         private volatile String sign = "";
+        private final ChatHistory history;
+        private boolean suspends;
 
-        Edited(Terminal terminal, List<String> commands) {
+        Edited(Terminal terminal, List<String> commands, ChatHistory history) {
+            this.history = history;
             this.terminal = terminal;
             var whole = new DefaultParser();
             whole.setEscapeChars(null); // backslashes and quotes are text here
@@ -66,7 +79,25 @@ interface ChatInput extends AutoCloseable {
                     .parser(whole)
                     .completer(new StringsCompleter(commands))
                     .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
+                    .option(LineReader.Option.HISTORY_REDUCE_BLANKS, false)
+                    .variable(LineReader.SECONDARY_PROMPT_PATTERN, NEXT_SIGN)
                     .build();
+            history.lines().forEach(line -> reader.getHistory().add(line));
+            if (!Windows.IS_HERE) { // While a line is edited, the terminal sends Ctrl-Z as a key and not as a signal.
+                Widget suspend = () -> {
+                    suspends = true;
+                    throw new UserInterruptException(reader.getBuffer().toString());
+                };
+                reader.getKeyMaps().get(LineReader.MAIN).bind(suspend, KeyMap.ctrl('Z'));
+            }
+        }
+
+        /** Stops the whole job, as the terminal would, and returns when the shell lets it go on. */
+        private static void suspend() throws IOException {
+            new ProcessBuilder("/bin/sh", "-c", "kill -s TSTP 0")
+                    .start()
+                    .onExit()
+                    .join();
         }
 
         @Override
@@ -91,15 +122,24 @@ interface ChatInput extends AutoCloseable {
         }
 
         @Override
-        public @Nullable String line(String next) {
+        public @Nullable String line(String next) throws IOException {
             sign = next;
+            String begun = "";
             while (true) {
                 try {
-                    return reader.readLine(prompt());
-                } catch (UserInterruptException cleared) {
-                    if (cleared.getPartialLine().isEmpty()) {
-                        System.err.println("Ctrl-D or /quit ends.");
+                    String line = reader.readLine(prompt(), null, begun);
+                    history.add(line);
+                    return line;
+                } catch (UserInterruptException interrupted) {
+                    begun = interrupted.getPartialLine();
+                    if (!suspends) {
+                        if (begun.isEmpty() && next.equals(FIRST_SIGN)) {
+                            System.err.println("Ctrl-D or /bye ends.");
+                        }
+                        throw new CancellationException();
                     }
+                    suspends = false;
+                    suspend();
                 } catch (EndOfFileException end) {
                     return null;
                 }

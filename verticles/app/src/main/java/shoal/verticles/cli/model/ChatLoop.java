@@ -1,133 +1,314 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
-import java.io.PrintStream;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.CancellationException;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.machine.ShowCommand;
+import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.config.Suggestion;
 import shoal.verticles.launcher.Signals;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
-/** Reads the messages and commands of a chat in the terminal. */
+/** Carries out the messages and commands of a chat in the terminal, for {@code run} and {@code chat}. */
 final class ChatLoop {
+    static final List<String> COMMANDS = List.of(
+            "/help",
+            "/?",
+            "/set",
+            "/show",
+            "/list",
+            "/load",
+            "/save",
+            "/image",
+            "/clear",
+            "/reset",
+            "/undo",
+            "/again",
+            "/history",
+            "/system",
+            "/bye",
+            "/quit",
+            "/exit");
+
     private static final String HELP = """
-            /help            this
-            /image FILE      show a picture with the next message
-            /reset           forget the conversation
-            /undo            forget the last question and its answer
-            /again           answer the last question once more, with another seed
-            /history         show the conversation
-            /system TEXT     set what the model is told before all, and reset
-            /quit, /bye      end (Ctrl-D does so too)
-            A line that ends with \\ goes on in the next one. Three quotes \"""
-            begin and end a message of several lines. The arrows call back and edit
-            what was typed, the tabulator completes commands. Ctrl-C stops a reply.""";
+            /set …        change the system prompt, parameters, thinking and more
+            /show …       describe the model
+            /clear        forget the conversation
+            /undo         forget the last question and its answer
+            /again        answer the last question once more, with another seed
+            /history      show the conversation
+            /system TEXT  set the system prompt, and forget the conversation
+            /image FILE   show a picture with the next message; or put its path in one
+            /save NAME    keep this chat and its settings as a model of the swarm
+            /load NAME    begin anew with a saved chat or another model; /list has them
+            /bye          end, as Ctrl-D does
+            /help keys    list the keys that edit a line
 
-    static final List<String> COMMANDS =
-            List.of("/help", "/image", "/reset", "/undo", "/again", "/history", "/system", "/quit", "/bye");
+            Three quotes \""" begin and end a text of several lines, and a line that ends
+            with \\ goes on in the next one. What is pasted stays one message.""";
 
-    private final PrintStream out;
-    private final boolean json;
-    private @Nullable String system;
-    private Runnable stopsReply = () -> {};
+    private static final String KEYS = """
+            Up, Down        call back earlier lines; Ctrl-R searches them
+            Tab             complete a command
+            Ctrl-A, Ctrl-E  go to the line's start, or its end
+            Alt-B, Alt-F    go a word back, or forward
+            Ctrl-W          delete a word; Ctrl-U the line, Ctrl-K its rest
+            Ctrl-L          clear the screen
+            Ctrl-C          stop a reply, or drop what is typed
+            Ctrl-Z          go to the shell; fg comes back
+            Ctrl-D          end""";
 
-    ChatLoop(PrintStream out, boolean json, @Nullable String system) {
-        this.out = out;
-        this.json = json;
-        this.system = system;
+    private static final String SET = """
+            /set system TEXT           what the model is told before all
+            /set parameter NAME VALUE  such as temperature 0.2; /set parameter lists them
+            /set think [LEVEL]         think first: low, medium or high; /set nothink
+            /set format json           answer in JSON, or by a schema; /set noformat
+            /set verbose               tell the speed of each reply; /set quiet
+            /set wordwrap              break lines between words; /set nowordwrap
+            /set history               keep typed lines for later chats; /set nohistory""";
+
+    private static final String SHOW = """
+            /show info        size, context and capabilities
+            /show system      the system prompt
+            /show parameters  the model's parameters, and those of /set
+            /show template    the chat template
+            /show modelfile   its definition, to edit for shoal create
+            /show license     where its licence is found""";
+
+    private final Conversation conversation;
+    private final ChatSettings settings;
+    private final ChatHistory history = new ChatHistory(System.getenv());
+
+    ChatLoop(Conversation conversation) {
+        this.conversation = conversation;
+        settings = conversation.settings;
     }
 
-    ChatInput openInput() {
-        return ChatInput.open(COMMANDS, stopsReply);
-    }
-
-    void greet(Runnable stopsReply) {
-        this.stopsReply = stopsReply;
-        boolean handled = Signals.on("INT", stopsReply);
-        if (!json) {
-            System.err.println("/help tells what there is; " + (handled ? "Ctrl-C stops a reply, " : "")
-                    + "Ctrl-D or /quit ends.");
+    /** Talks until the input ends. @param opened gets the input before the first line is read */
+    void converse(Consumer<ChatInput> opened) throws IOException, InterruptedException {
+        boolean handled = Signals.on("INT", conversation::stop);
+        if (!settings.json) {
+            Conversation.tell(
+                    "/help tells what there is; " + (handled ? "Ctrl-C stops a reply, " : "") + "Ctrl-D or /bye ends.");
+        }
+        conversation.reset();
+        try (ChatInput in = ChatInput.open(COMMANDS, history, conversation::stop)) {
+            opened.accept(in);
+            for (ChatEntry entry = next(in);
+                    !List.of("/bye", "/quit", "/exit").contains(entry.command());
+                    entry = next(in)) {
+                try {
+                    obey(entry);
+                } catch (IOException | MalformedException | IllegalArgumentException | CancellationException failure) {
+                    Conversation.tell("shoal: " + ErrorLine.of(failure));
+                }
+            }
         }
     }
 
-    private static void addImage(Conversation conversation, String file) {
+    private ChatEntry next(ChatInput in) throws IOException {
         try {
-            conversation.addImage(file);
-        } catch (IOException | MalformedException | CancellationException failure) {
-            System.err.println("shoal: " + ErrorLine.of(failure));
+            if (ChatEntry.read(in) instanceof ChatEntry entry) {
+                return entry;
+            }
+        } catch (CancellationException dropped) {
+            return new ChatEntry("", "");
+        }
+        if (!settings.json) {
+            System.out.println();
+        }
+        return new ChatEntry("/bye", "");
+    }
+
+    private void obey(ChatEntry entry) throws IOException, InterruptedException {
+        String text = entry.text();
+        switch (entry.command()) {
+            case "" -> {
+                if (!text.isBlank()) {
+                    conversation.ask(text, text);
+                }
+            }
+            case "/help", "/?" ->
+                Conversation.tell(
+                        switch (text.replace("/", "")) {
+                            case "set" -> SET;
+                            case "show" -> SHOW;
+                            case "keys", "shortcut", "shortcuts" -> KEYS;
+                            default -> HELP;
+                        });
+            case "/set" -> Conversation.tell(set(firstWord(text), rest(text)));
+            case "/show" -> System.err.println(show(firstWord(text)).stripTrailing());
+            case "/list" ->
+                Conversation.tell(String.join("\n", conversation.swarm().names()));
+            case "/load" -> load(name(entry));
+            case "/save" -> save(name(entry));
+            case "/image" ->
+                conversation.addImage(ChatImages.find(text)
+                        .orElseThrow(() -> new IOException((text.isEmpty() ? "no file is named" : text + " is no file")
+                                + "; write /image FILE, and your question in the next line")));
+            case "/reset", "/clear" -> {
+                conversation.reset();
+                confirm("The conversation is forgotten.");
+            }
+            case "/undo" -> conversation.undo();
+            case "/again" -> conversation.again();
+            case "/history" -> conversation.show();
+            case "/system" -> {
+                settings.system = text.isEmpty() ? null : text;
+                conversation.reset();
+                confirm("The conversation begins anew, "
+                        + (text.isEmpty() ? "with the model's own system prompt." : "with this system prompt."));
+            }
+            default ->
+                Conversation.tell("There is no " + entry.command() + "; /help tells what there is."
+                        + (Suggestion.of(entry.command(), COMMANDS) instanceof String near && !near.isEmpty()
+                                ? near
+                                : " To send it as a message, put it between \"\"\" and \"\"\"."));
         }
     }
 
-    void converse(Conversation conversation, ChatInput in) throws IOException {
-        conversation.reset(system);
-        while (true) {
-            String message = message(in);
-            if (message == null) {
-                if (!json) {
-                    out.println();
+    private void confirm(String done) {
+        if (!settings.json) {
+            Conversation.tell(done);
+        }
+    }
+
+    private static String firstWord(String text) {
+        return text.split("(?U)\\s+", 2)[0].toLowerCase(Locale.ROOT);
+    }
+
+    private static String rest(String text) {
+        return text.replaceFirst("(?U)^\\S*\\s*", "");
+    }
+
+    private static String unquoted(String text) {
+        return text.replaceFirst("^\"([^\"]*)\"$|^'([^']*)'$", "$1$2");
+    }
+
+    private static String name(ChatEntry entry) {
+        if (entry.text().isEmpty()) {
+            throw new IllegalArgumentException("a name is missing; write " + entry.command() + " NAME");
+        }
+        return unquoted(entry.text());
+    }
+
+    /** Returns what to tell the user. */
+    private String set(String what, String value) throws IOException, InterruptedException {
+        switch (what) {
+            case "system" -> {
+                if (value.isEmpty()) {
+                    return SET;
                 }
-                return;
+                conversation.setSystem(unquoted(value));
+                return "The system prompt is set.";
             }
-            String word = message.strip().split("(?U)\\s+", 2)[0];
-            if (message.isBlank()) {
-                continue;
-            }
-            if (!word.startsWith("/")) {
-                conversation.ask(message);
-                continue;
-            }
-            switch (word) {
-                case "/quit", "/exit", "/bye" -> {
-                    return;
+            case "parameter", "parameters" -> {
+                String[] words = value.split("\\s*=\\s*|\\s+", 2);
+                if (words.length < 2 || words[1].isEmpty()) {
+                    return "Write /set parameter NAME VALUE. The names are "
+                            + String.join(", ", ChatSettings.PARAMETERS) + ".";
                 }
-                case "/help", "/?" -> System.err.println(HELP);
-                case "/image" ->
-                    addImage(
-                            conversation,
-                            message.strip().substring(word.length()).replaceAll("(?U)^\\s+|\\s+$", ""));
-                case "/reset", "/clear" -> conversation.reset(system);
-                case "/undo" -> conversation.undo();
-                case "/again" -> conversation.again();
-                case "/history" -> conversation.show();
-                case "/system" -> {
-                    String text = message.strip().substring(word.length()).strip();
-                    system = text.isEmpty() ? null : text;
-                    conversation.reset(system);
-                }
-                default -> System.err.println("There is no " + word + "; /help tells what there is.");
+                String name = words[0].toLowerCase(Locale.ROOT);
+                settings.parameter(name, words[1]);
+                return name + " is " + settings.parameters().get(name) + ".";
+            }
+            case "think", "nothink" -> {
+                settings.think(what.equals("nothink") ? "false" : value.isEmpty() ? "true" : value);
+                return !conversation.can("thinking")
+                        ? "This model does not think, so that changes nothing."
+                        : "none".equals(settings.effort)
+                                ? "The model is asked not to think."
+                                : "The model is asked to think first.";
+            }
+            case "format" -> {
+                settings.format(unquoted(value));
+                return "Answers are JSON. Ask for JSON in your message too, and they get better.";
+            }
+            case "noformat" -> {
+                settings.schema = null;
+                return "Answers are free text.";
+            }
+            case "verbose", "quiet" -> {
+                settings.verbose = what.equals("verbose");
+                return settings.verbose ? "The speed of each reply is told." : "No speed is told.";
+            }
+            case "wordwrap", "nowordwrap" -> {
+                settings.leavesLines = what.equals("nowordwrap");
+                return settings.leavesLines ? "The terminal breaks the lines." : "Lines break between words.";
+            }
+            case "history", "nohistory" -> {
+                history.keep(what.equals("history"));
+                return what.equals("history")
+                        ? "What you type is kept for later chats, in ~/.shoal/history."
+                        : "What you type from now on is not kept. Earlier lines are in ~/.shoal/history.";
+            }
+            default -> {
+                return ChatSettings.PARAMETERS.contains(what.replaceFirst("=.*", ""))
+                        ? set("parameter", (what + " " + value).strip())
+                        : what.isEmpty() ? SET : "There is no /set " + what + ". There are:\n" + SET;
             }
         }
     }
 
-    /** One message of one line or several; null at the end of the input. */
-    private @Nullable String message(ChatInput in) throws IOException {
-        String line = in.line("> ");
-        if (line == null) {
-            return null;
+    private String show(String what) throws IOException, InterruptedException {
+        return switch (what) {
+            case "info" -> ShowCommand.table(conversation.describe());
+            case "system" -> settings.system != null ? settings.system : ofModel(what, "system prompt");
+            case "template", "modelfile" -> ofModel(what, what);
+            case "parameters" ->
+                ofModel(what, what)
+                        + settings.parameters()
+                                .propertyStream()
+                                .map(each -> "\n" + each.getKey() + " " + each.getValue() + "  (by /set)")
+                                .collect(Collectors.joining());
+            case "license", "licence" -> "Shoal keeps no licence texts. The model's publisher has it on its page.";
+            default -> SHOW;
+        };
+    }
+
+    private String ofModel(String field, String called) throws IOException, InterruptedException {
+        String text = conversation.describe().path(field).asString("");
+        return text.isEmpty() ? "This model has no " + called + "." : text;
+    }
+
+    private void load(String typed) throws IOException, InterruptedException {
+        String name = conversation.swarm().require(typed).path("name").asString();
+        JsonNode saved =
+                conversation.swarm().call("/api/show", SwarmModels.about(name)).path("messages");
+        conversation.use(name);
+        settings.system = null; // It would hide the one that was saved.
+        conversation.reset();
+        saved.forEach(message -> confirm(
+                message.path("role").asString() + ": " + message.path("content").asString()));
+        confirm("You talk with " + name + ".");
+    }
+
+    /** The model's own messages are saved too, since they went before these. */
+    private void save(String name) throws IOException, InterruptedException {
+        SwarmModels swarm = conversation.swarm();
+        JsonNode model = conversation.describe();
+        String from = swarm.require(model.path("name").asString()).path("name").asString();
+        ObjectNode body = SwarmModels.about(name).put("from", from).put("system", settings.system);
+        ArrayNode messages = body.set("parameters", settings.parameters()).putArray("messages");
+        model.path("messages").forEach(messages::add);
+        conversation.messages.stream()
+                .filter(message -> !"system".equals(message.get("role")))
+                .forEach(message -> messages.addObject()
+                        .put("role", String.valueOf(message.get("role")))
+                        .put("content", conversation.shown(message.get("content"))));
+        String made = swarm.create(name, body);
+        if (ModelName.areSame(name, from)) {
+            conversation.reset(); // The model now brings these messages itself.
         }
-        var text = new StringBuilder();
-        if (line.strip().startsWith("\"\"\"")) {
-            String rest = line.strip().substring(3);
-            while (!rest.stripTrailing().endsWith("\"\"\"")) {
-                text.append(rest).append('\n');
-                String next = in.line("… ");
-                if (next == null) {
-                    return text.toString().strip();
-                }
-                rest = next;
-            }
-            String last = rest.stripTrailing();
-            return text.append(last, 0, last.length() - 3).toString().strip();
-        }
-        while (line.endsWith("\\")) {
-            text.append(line, 0, line.length() - 1).append('\n');
-            String next = in.line("… ");
-            if (next == null) {
-                return text.toString();
-            }
-            line = next;
-        }
-        return text.append(line).toString();
+        confirm(made + ". It begins with this chat, which all who use the swarm can read. shoal rm " + name
+                + " deletes it.");
     }
 }

@@ -3,28 +3,47 @@ package shoal.verticles.cli.model;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
+import tools.jackson.databind.json.JsonMapper;
 
-/** One reply of {@code shoal chat}. The answer is printed to standard output and the thoughts to standard error, as they come. */
+/** One reply of a chat. The answer is printed to standard output and the thoughts to standard error, as they come. */
 final class ChatReply {
-    private final @Nullable PrintStream out;
+    private final ChatSettings settings;
+    private final PrintStream out = Terminal.forModelText();
     private final PrintStream err = Terminal.escaping(System.err, StandardCharsets.UTF_8);
+    private final @Nullable WordWrap textWrap;
+    private final @Nullable WordWrap thoughtWrap;
     private final StringBuilder text = new StringBuilder();
     private final StringBuilder thought = new StringBuilder();
+    private final long askedNanos = System.nanoTime();
+    private long firstNanos = askedNanos;
     private boolean begun;
     private boolean thinking;
 
-    /** @param out null to print nothing */
-    ChatReply(@Nullable PrintStream out) {
-        this.out = out;
+    /** Shows that the model is at work while its thoughts are hidden. */
+    private @Nullable StatusLine hidden;
+
+    ChatReply(ChatSettings settings) {
+        this.settings = settings;
+        // A line break within a string would spoil JSON for whoever copies it.
+        textWrap = wrap(settings.schema == null && Terminal.showsOutput());
+        thoughtWrap = wrap(Terminal.showsErrors());
+    }
+
+    private @Nullable WordWrap wrap(boolean isShown) {
+        return isShown && !settings.leavesLines ? new WordWrap(TerminalSize.followColumns()) : null;
     }
 
     void add(List<ReplyEvent> events) {
         for (ReplyEvent event : events) {
+            firstNanos = firstNanos == askedNanos ? System.nanoTime() : firstNanos;
             switch (event) {
                 case ReplyEvent.Thought(String more) -> think(more);
                 // Templates write the space before an earlier answer themselves.
@@ -36,24 +55,77 @@ final class ChatReply {
     }
 
     private void think(String more) {
-        if (out != null) {
-            err.print(thinking ? more : "(thinking) " + more);
+        if (!settings.json && !settings.hidesThoughts) {
+            print(err, thoughtWrap, thinking ? more : "(thinking) " + more);
+            thinking = true;
+        } else if (!settings.json && !begun && hidden == null && TerminalSize.isTerminal()) {
+            hidden = new StatusLine();
+            hidden.show("thinking");
         }
         thought.append(more);
-        thinking = true;
+    }
+
+    private void endHidden() {
+        if (hidden != null) {
+            hidden.show("");
+            hidden = null;
+        }
     }
 
     private void say(String more) {
-        if (out != null) {
-            if (thinking) {
-                err.println();
-                err.println("(done thinking)");
-            }
-            Output.show(out, more);
+        endHidden();
+        if (thinking) {
+            print(err, thoughtWrap, "\n(done thinking)\n");
+        }
+        if (!settings.json) {
+            print(out, textWrap, more);
         }
         text.append(more);
         thinking = false;
         begun = true;
+    }
+
+    private static void print(PrintStream to, @Nullable WordWrap wrap, String more) {
+        if (wrap != null) {
+            Terminal.control(to, wrap.next(more));
+        }
+        Output.show(to, wrap == null ? more : "");
+    }
+
+    /** Ends the line of a reply that has broken off, so that the reason begins its own. */
+    void breakOff() {
+        endHidden();
+        if (thinking || begun && !settings.json) {
+            (thinking ? err : out).println();
+        }
+    }
+
+    /** @param told what {@code --json} prints beside the message; with {@code tokens} and {@code prompt_tokens} where they are known */
+    void end(Map<String, Object> told) {
+        endHidden();
+        Map<String, Object> line = message();
+        if (settings.hidesThoughts) {
+            line.remove("reasoning_content");
+        }
+        line.putAll(told);
+        String speed = "";
+        if (settings.verbose && told.get("tokens") instanceof Integer tokens) {
+            double first = (firstNanos - askedNanos) / 1e9;
+            double rate = Math.max(0, tokens - 1) * 1e9 / Math.max(1, System.nanoTime() - firstNanos);
+            line.put("first_token_seconds", first);
+            line.put("tokens_per_second", rate);
+            speed = String.format(
+                    Locale.ROOT,
+                    "(%s tokens at %.1f tokens/s, the first after %.2f s; prompt of %s tokens)",
+                    tokens,
+                    rate,
+                    first,
+                    told.get("prompt_tokens"));
+        }
+        Output.show(out, (settings.json ? JsonMapper.shared().writeValueAsString(line) : "") + System.lineSeparator());
+        if (!settings.json && !speed.isEmpty()) {
+            Conversation.tell(speed);
+        }
     }
 
     /** The reply as a message of the conversation. */

@@ -1,21 +1,59 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.machine.SwarmModels;
+import tools.jackson.databind.JsonNode;
 
-/** The messages of {@code shoal chat} so far, wherever the model runs. */
+/** The messages of a chat so far, wherever the model runs. */
 abstract class Conversation {
+    /** A long chat leaves this part of the context to the answer. */
+    static final int ANSWER_PART = 4;
+
+    final ChatSettings settings;
     final List<Map<String, Object>> messages = new ArrayList<>();
+
+    /** How often another answer was asked for, which a given seed is raised by. */
+    int variation;
+
+    private boolean failed;
+    private boolean toldForgetting;
+
     /** A reply that was stopped before its first token. The next question drops it, or the model would copy the silence. */
     private @Nullable Map<String, Object> stoppedEmpty;
 
+    Conversation(ChatSettings settings) {
+        this.settings = settings;
+    }
+
+    /** Prints a line of Shoal's own. */
+    static void tell(String text) {
+        System.err.println(TerminalSize.now().wrap(text));
+    }
+
+    /** The model, in the form of {@code /api/show}. */
+    abstract JsonNode describe() throws IOException, InterruptedException;
+
+    /** @throws IOException if the model runs in no swarm */
+    abstract SwarmModels swarm() throws IOException;
+
+    /** Goes on with another model of the swarm. */
+    abstract void use(String model);
+
+    /** Stops the reply that is under way. Any thread may call it. */
+    abstract void stop();
+
+    abstract boolean sees() throws IOException, InterruptedException;
+
     /** Takes an image for the next question. */
-    abstract void addImage(String file) throws IOException;
+    abstract void addImage(Path file) throws IOException;
 
     /** The content of a question, with the images that waited for it. */
     abstract Object withImages(String question);
@@ -29,15 +67,42 @@ abstract class Conversation {
     /** Prints the reply to the messages, and adds it. Returns whether it was stopped before its first token. */
     abstract boolean reply() throws IOException;
 
-    /** Prepares another reply to the same question. Returns false if it would be the same. */
-    abstract boolean vary();
+    /** Whether another reply to the same question may differ. */
+    abstract boolean mayVary();
 
-    void reset(@Nullable String system) {
+    final boolean can(String capability) throws IOException, InterruptedException {
+        return describe()
+                .path("capabilities")
+                .valueStream()
+                .anyMatch(each -> each.asString().equals(capability));
+    }
+
+    /** Whether the last question got no answer. */
+    final boolean hasFailed() {
+        return failed;
+    }
+
+    void reset() {
         dropWaitingImages();
         messages.clear();
+        toldForgetting = false;
+        setSystem(settings.system);
+    }
+
+    final void setSystem(@Nullable String system) {
+        settings.system = system;
+        messages.removeIf(message -> "system".equals(message.get("role")));
         if (system != null) {
-            messages.add(ChatPrompt.message("system", system));
+            messages.addFirst(ChatPrompt.message("system", system));
         }
+    }
+
+    final void tellForgetting() {
+        if (!toldForgetting) {
+            tell(
+                    "(this chat has outgrown the context, so the model no longer sees its oldest turns; /clear begins anew)");
+        }
+        toldForgetting = true;
     }
 
     final void undo() {
@@ -54,10 +119,11 @@ abstract class Conversation {
     final void again() {
         if (!endsWith("assistant")) {
             System.err.println("There is no question yet.");
-        } else if (!vary()) {
-            System.err.println("The answer would be the same: the likeliest tokens are taken. Start chat with"
-                    + " --temperature 0.8 or so for others.");
+        } else if (!mayVary()) {
+            tell(
+                    "The answer would be the same: the likeliest tokens are taken. For others: /set parameter temperature 0.8");
         } else {
+            variation++;
             messages.removeLast();
             answer();
         }
@@ -67,7 +133,10 @@ abstract class Conversation {
         messages.forEach(message -> System.err.println(message.get("role") + ": " + shown(message.get("content"))));
     }
 
-    final void ask(String question) {
+    /** @param typed the part of the question in which a picture's path means that picture */
+    final void ask(String question, String typed) throws IOException, InterruptedException {
+        failed = true;
+        addNamedImages(typed);
         if (!messages.isEmpty() && messages.getLast() == stoppedEmpty) {
             messages.subList(messages.size() - 2, messages.size()).clear();
         }
@@ -77,14 +146,37 @@ abstract class Conversation {
         answer();
     }
 
+    private void addNamedImages(String text) throws IOException, InterruptedException {
+        List<Path> named = NamedPictures.in(text);
+        if (named.isEmpty()) {
+            if (NamedPictures.meantIn(text).orElse(null) instanceof String missing && sees()) {
+                tell("(" + missing + " is no file, so the model gets no picture)");
+            }
+        } else if (!sees()) {
+            tell("(this model sees no pictures, so it gets only the name of "
+                    + named.getFirst().getFileName() + ")");
+        } else {
+            try {
+                for (Path file : named) {
+                    addImage(file);
+                }
+            } catch (IOException | RuntimeException failure) {
+                dropWaitingImages(); // The message is typed again, with all its paths.
+                throw failure;
+            }
+        }
+    }
+
     private void answer() {
         try {
             if (reply()) {
                 stoppedEmpty = messages.getLast();
             }
+            failed = false;
         } catch (IOException | TemplateException | IllegalArgumentException | IllegalStateException failure) {
+            failed = true;
             messages.removeLast(); // The question is dropped, so that the user can rephrase it.
-            System.err.println("shoal: " + ErrorLine.printable(String.valueOf(failure.getMessage())));
+            tell("shoal: " + ErrorLine.printable(String.valueOf(failure.getMessage())));
         }
     }
 

@@ -36,26 +36,15 @@ public final class RunCommand implements Callable<Integer> {
     @Parameters(
             index = "1..*",
             paramLabel = "PROMPT",
-            description = "Answer this and end. What a pipe brings comes before it.")
+            description =
+                    "Answer this and end. What a pipe brings comes before it. A picture's path in it shows that picture.")
     private List<String> words = List.of();
-
-    @Option(names = "--system", paramLabel = "TEXT", description = "What the model is told before all.")
-    private @Nullable String system;
 
     @Option(names = "--tokens", paramLabel = "N", description = "How many tokens a reply has at most.")
     private @Nullable Integer tokens;
 
-    @Option(
-            names = {"--keep-alive", "--keepalive"},
-            paramLabel = "TIME",
-            description = "How long the idle model stays loaded, such as 1h; -1 for ever (default: 5m).")
-    private @Nullable String keepAlive;
-
-    @Option(names = "--verbose", description = "Tell the speed of each reply.")
-    private boolean verbose;
-
-    @Option(names = "--json", description = "Print one JSON object for each reply, and nothing else.")
-    private boolean json;
+    @Mixin
+    private final ChatSettings settings = new ChatSettings();
 
     @Mixin
     private final SwarmStoreOption store = new SwarmStoreOption();
@@ -64,40 +53,32 @@ public final class RunCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
+        settings.readOptions();
         boolean isPiped = !Terminal.isInputTyped();
-        String prompt = Stream.of(isPiped ? piped() : "", String.join(" ", words))
-                .filter(part -> !part.isBlank())
-                .collect(Collectors.joining("\n\n"));
+        String piped = isPiped ? piped() : "";
+        String typed = String.join(" ", words);
+        String prompt = Stream.of(piped, typed).filter(part -> !part.isBlank()).collect(Collectors.joining("\n\n"));
         SwarmModels swarm = SwarmModels.starting(store);
         String name = swarm.obtain(model, store);
-        ObjectNode fields = SwarmModels.about(name).put("keep_alive", keepAlive);
-        if (swarm.call("/api/show", SwarmModels.about(name))
-                .path("capabilities")
-                .valueStream()
-                .anyMatch(each -> each.asString().equals("embedding"))) {
+        ObjectNode fields = SwarmModels.about(name).put("keep_alive", settings.keepAlive);
+        var conversation = new SwarmConversation(
+                swarm.page(), OllamaDefaults.addTo(fields.deepCopy()).put("max_tokens", tokens), settings);
+        if (conversation.can("embedding")) {
             return embed(swarm, fields, prompt);
         }
-        var conversation = new SwarmConversation(
-                swarm.page(), OllamaDefaults.addTo(fields.deepCopy()).put("max_tokens", tokens), out, json);
-        if (verbose) {
-            conversation.tellSpeeds();
-        }
         if (!prompt.isEmpty()) {
-            conversation.reset(system);
-            conversation.ask(prompt);
+            conversation.reset();
+            // A piped document may name any file, and the user has not chosen to show these.
+            conversation.ask(prompt, piped.contains("\n") ? typed : prompt);
             return conversation.hasFailed() ? ExitCodes.FAILURE : CommandLine.ExitCode.OK;
         }
         try (var _ = new LoadNotice(swarm.page(), name)) {
             swarm.call(
                     "/api/generate",
-                    SwarmModels.about(name).put("keep_alive", isPiped || !words.isEmpty() ? keepAlive : null));
+                    SwarmModels.about(name).put("keep_alive", isPiped || !words.isEmpty() ? settings.keepAlive : null));
         }
         if (!isPiped && words.isEmpty()) {
-            var loop = new ChatLoop(out, json, system);
-            loop.greet(conversation::stop);
-            try (ChatInput in = loop.openInput()) {
-                loop.converse(conversation, in);
-            }
+            new ChatLoop(conversation).converse(_ -> {});
         }
         return CommandLine.ExitCode.OK;
     }
@@ -108,7 +89,7 @@ public final class RunCommand implements Callable<Integer> {
                     model + " does not chat; it turns a text into a vector. Give one: shoal run " + model + " TEXT");
         }
         JsonNode vector = swarm.call("/api/embed", fields.put("input", text)).at("/embeddings/0");
-        out.println(json ? fields.objectNode().set("embedding", vector) : vector);
+        out.println(settings.json ? fields.objectNode().set("embedding", vector) : vector);
         return CommandLine.ExitCode.OK;
     }
 

@@ -32,6 +32,7 @@ import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.config.TextFile;
 import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -206,7 +207,7 @@ public final class SamplingOptions {
 
         String gbnf() throws IOException {
             if (jsonSchema != null) {
-                return ofSchema(jsonSchema);
+                return SamplingOptions.gbnf(schema(jsonSchema));
             }
             String gbnf = grammarFile == null
                     ? Objects.requireNonNull(grammar)
@@ -216,29 +217,32 @@ public final class SamplingOptions {
             }
             return gbnf;
         }
+    }
 
-        private static String ofSchema(String schema) throws IOException {
-            String text = schema.startsWith("@") ? TextFile.read(Home.path(schema.substring(1))) : schema;
-            if (text.isBlank()) {
-                throw new MalformedException("the JSON schema is empty; {} allows any JSON");
-            }
-            Object parsed;
-            try {
-                parsed = JsonMapper.shared().treeToValue(JsonText.parse(text), Object.class);
-            } catch (JacksonException noJson) {
-                throw new MalformedException("the JSON schema " + JsonFault.of(noJson));
-            } catch (MalformedException repeatedKey) {
-                throw new MalformedException("in the JSON schema, " + repeatedKey.getMessage(), repeatedKey);
-            }
-            var unknown = new TreeSet<String>();
-            String gbnf = JsonSchemaGrammar.gbnf(parsed, unknown::add);
-            if (!unknown.isEmpty()) {
-                System.err.println(
-                        ErrorLine.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
-                                + String.join("', '", unknown) + "'. Check their spelling."));
-            }
-            return gbnf;
+    /** @param given the schema's text, or @FILE */
+    static JsonNode schema(String given) throws IOException {
+        String text = given.startsWith("@") ? TextFile.read(Home.path(given.substring(1))) : given;
+        if (text.isBlank()) {
+            throw new MalformedException("the JSON schema is empty; {} allows any JSON");
         }
+        try {
+            return JsonText.parse(text);
+        } catch (JacksonException noJson) {
+            throw new MalformedException("the JSON schema " + JsonFault.of(noJson));
+        } catch (MalformedException repeatedKey) {
+            throw new MalformedException("in the JSON schema, " + repeatedKey.getMessage(), repeatedKey);
+        }
+    }
+
+    /** Names unknown keys on standard error. */
+    static String gbnf(JsonNode schema) {
+        var unknown = new TreeSet<String>();
+        String gbnf = JsonSchemaGrammar.gbnf(JsonMapper.shared().treeToValue(schema, Object.class), unknown::add);
+        if (!unknown.isEmpty()) {
+            System.err.println(ErrorLine.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
+                    + String.join("', '", unknown) + "'. Check their spelling."));
+        }
+        return gbnf;
     }
 
     /**
@@ -290,30 +294,24 @@ public final class SamplingOptions {
     Sampling withRecommended(Sampling sampling, Gguf model, ModelPreset preset) {
         var others = new HashMap<>(preset.otherSampling());
         others.keySet().removeIf(name -> isGiven("--" + name.replace('_', '-')));
-        Sampling.Penalties penalties = sampling.penalties();
-        var base = new Sampling(
-                sampling.temperature(),
-                sampling.topK(),
-                sampling.topP(),
-                sampling.minP(),
-                others.getOrDefault("typical_p", (double) typicalP).floatValue(),
-                new Sampling.Penalties(
-                        penalties.lastN(),
-                        penalties.repeat(),
-                        others.getOrDefault("frequency_penalty", (double) frequencyPenalty)
-                                .floatValue(),
-                        others.getOrDefault("presence_penalty", (double) presencePenalty)
-                                .floatValue()),
-                sampling.dry(),
-                sampling.xtc(),
-                sampling.mirostat(),
-                sampling.logitBias(),
-                sampling.grammar(),
-                sampling.logprobs(),
-                others.containsKey("seed") ? others.get("seed").longValue() : seed);
         return chosen().over(preset.sampling())
                 .over(RecommendedSampling.of(model))
-                .applyTo(base);
+                .applyTo(withOthers(sampling, others));
+    }
+
+    /** @param others as {@link ModelPreset#otherSampling} gives them */
+    static Sampling withOthers(Sampling sampling, Map<String, Double> others) {
+        Sampling.Penalties penalties = sampling.penalties();
+        return sampling.withTypicalP(others.getOrDefault("typical_p", (double) sampling.typicalP())
+                        .floatValue())
+                .withPenalties(new Sampling.Penalties(
+                        penalties.lastN(),
+                        penalties.repeat(),
+                        others.getOrDefault("frequency_penalty", (double) penalties.frequency())
+                                .floatValue(),
+                        others.getOrDefault("presence_penalty", (double) penalties.presence())
+                                .floatValue()))
+                .withSeed(others.get("seed") instanceof Double given ? given.longValue() : sampling.seed());
     }
 
     /** The command's --tokens, unless that is left to its default and the preset has a limit. */

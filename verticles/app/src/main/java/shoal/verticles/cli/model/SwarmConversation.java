@@ -1,21 +1,21 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
-import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.Output;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.image.ImageFile;
 import tools.jackson.databind.JsonNode;
@@ -24,36 +24,42 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** A conversation with a running swarm, through its page's address. */
 final class SwarmConversation extends Conversation {
+    private static final Pattern CONTEXT_LINE = Pattern.compile("(?m)^num_ctx ([1-9]\\d{0,8})$");
+
     private final SwarmPage page;
     private final ObjectNode fields;
-    private final PrintStream out;
-    private final boolean json;
     private final List<Object> waitingImages = new ArrayList<>();
     private @Nullable Thread listening;
-    private boolean failed;
-    private boolean verbose;
-    private long firstNanos;
     private String toldContext = "";
 
-    /** @param fields of each request */
-    SwarmConversation(SwarmPage page, ObjectNode fields, PrintStream out, boolean json) {
+    /** @param fields of each request, unless the settings have others */
+    SwarmConversation(SwarmPage page, ObjectNode fields, ChatSettings settings) {
+        super(settings);
         this.page = page;
         this.fields = fields;
-        this.out = out;
-        this.json = json;
     }
 
-    /** Each reply is followed by its speed. */
-    void tellSpeeds() {
-        verbose = true;
+    @Override
+    JsonNode describe() throws IOException, InterruptedException {
+        return swarm().call("/api/show", SwarmModels.about(fields.path("model").asString()));
     }
 
-    /** Whether the last question got no answer. */
-    boolean hasFailed() {
-        return failed;
+    @Override
+    SwarmModels swarm() {
+        return new SwarmModels(page);
     }
 
-    /** Stops the reply that is under way. Any thread may call it. */
+    @Override
+    void use(String model) {
+        fields.put("model", model);
+    }
+
+    @Override
+    boolean sees() throws IOException, InterruptedException {
+        return can("vision");
+    }
+
+    @Override
     synchronized void stop() {
         if (listening != null) {
             listening.interrupt();
@@ -67,18 +73,23 @@ final class SwarmConversation extends Conversation {
     }
 
     @Override
-    void addImage(String file) throws IOException {
-        Path path = ChatImages.path(file);
-        ImageFile.requireBytes(Files.size(path));
-        byte[] bytes = Files.readAllBytes(path);
-        var image = new ImageFile(bytes);
+    void addImage(Path path) throws IOException {
+        byte[] bytes;
+        ImageFile image;
+        try {
+            ImageFile.requireBytes(Files.size(path));
+            bytes = Files.readAllBytes(path);
+            image = new ImageFile(bytes);
+        } catch (MalformedException refused) {
+            throw LocalModel.inFile(path, refused);
+        }
         waitingImages.add(Map.of(
                 "type",
                 "image_url",
                 "image_url",
                 Map.of("url", "data:image/*;base64," + Base64.getEncoder().encodeToString(bytes))));
         System.err.println("(" + ErrorLine.printable(String.valueOf(path.getFileName())) + ", " + image.width() + " × "
-                + image.height() + " pixels, goes with your next message)");
+                + image.height() + " pixels, is shown to the model)");
     }
 
     @Override
@@ -103,33 +114,65 @@ final class SwarmConversation extends Conversation {
     }
 
     @Override
-    boolean vary() {
-        if (fields.has("seed")) {
-            fields.put("seed", fields.path("seed").asLong() + 1);
-        }
+    boolean mayVary() {
         return true;
+    }
+
+    private ObjectNode request() throws InterruptedException {
+        ObjectNode body = fields.deepCopy().setAll(settings.parameters());
+        body.set("messages", JsonMapper.shared().valueToTree(messages));
+        body.putObject("stream_options").put("include_usage", true);
+        if (body.remove("num_predict") instanceof JsonNode most) {
+            body.put("max_tokens", most.asInt(0) > 0 ? most.asInt() : -1);
+        }
+        if (body.path("seed").asLong(-1) >= 0) {
+            body.put("seed", body.path("seed").asLong() + variation);
+        }
+        if (settings.keepAlive != null) {
+            body.put("keep_alive", settings.keepAlive);
+        }
+        if (settings.effort != null) {
+            body.put("reasoning_effort", settings.effort);
+        }
+        if (settings.schema != null) {
+            body.without("grammar").set("json_schema", settings.schema);
+        }
+        int window = body.remove(ChatSettings.CONTEXT) instanceof JsonNode given ? given.asInt() : Integer.MAX_VALUE;
+        if (messages.stream().anyMatch(message -> "assistant".equals(message.get("role")))) {
+            window = Math.min(window, contextLength());
+            // With num_ctx beside it, the limit refuses no question that is longer by itself.
+            int most = window - window / ANSWER_PART;
+            body.put("truncate_prompt_tokens", most).put(ChatSettings.CONTEXT, most);
+        }
+        return body;
+    }
+
+    /** It is asked each time, since a model is loaded with as much as then fits. */
+    private int contextLength() throws InterruptedException {
+        try {
+            Matcher told = CONTEXT_LINE.matcher(describe().path("parameters").asString(""));
+            return told.find() ? Integer.parseInt(told.group(1)) : Integer.MAX_VALUE;
+        } catch (IOException unknown) {
+            return Integer
+                    .MAX_VALUE; // An older coordinator has no such route, and any other failure is the request's to
+            // report.
+        }
     }
 
     @Override
     boolean reply() throws IOException {
-        ObjectNode body = fields.deepCopy().set("messages", JsonMapper.shared().valueToTree(messages));
-        body.putObject("stream_options").put("include_usage", true);
-        var reply = new ChatReply(json ? null : out);
+        var reply = new ChatReply(settings);
         var told = new LinkedHashMap<String, Object>();
-        failed = true;
         listen(Thread.currentThread());
-        long askedNanos = System.nanoTime();
-        firstNanos = askedNanos;
         try (var notice = new LoadNotice(page, fields.path("model").asString())) {
             page.stream(
                     "/v1/chat/completions",
-                    body,
+                    request(),
                     chunk -> {
                         notice.end();
-                        tellShortContext(chunk);
+                        tellWarnings(chunk);
                         if (take(chunk, reply, told)) {
                             notice.wrote();
-                            firstNanos = firstNanos == askedNanos ? System.nanoTime() : firstNanos;
                         }
                     },
                     notice::awaits);
@@ -137,28 +180,31 @@ final class SwarmConversation extends Conversation {
             told.put("stopped", "cancelled");
         } catch (IOException failure) {
             if (!listen(null)) {
+                reply.breakOff();
                 throw failure;
             }
             told.put("stopped", "cancelled");
         } finally {
             listen(null);
         }
-        failed = false;
         messages.add(reply.message());
-        if (verbose && told.get("tokens") instanceof Integer tokens) {
-            told.put("first_token_seconds", (firstNanos - askedNanos) / 1e9);
-            told.put("tokens_per_second", Math.max(0, tokens - 1) * 1e9 / Math.max(1, System.nanoTime() - firstNanos));
+        reply.end(told);
+        if (!settings.json && "cancelled".equals(told.get("stopped"))) {
+            tell("(stopped)");
+        } else if (!settings.json && "length".equals(told.get("stopped"))) {
+            tell("(ended at " + told.get("tokens") + " tokens, by --tokens, num_predict or the context's length)");
         }
-        tell(told);
         return "cancelled".equals(told.get("stopped")) && reply.message().equals(ChatPrompt.message("assistant", ""));
     }
 
-    private void tellShortContext(JsonNode chunk) {
+    private void tellWarnings(JsonNode chunk) {
         for (JsonNode warning : chunk.path("warnings")) {
             String message = warning.path("message").asString("");
             if (warning.path("code").asString("").equals("short_context") && !message.equals(toldContext)) {
                 toldContext = message;
-                System.err.println(TerminalSize.now().wrap("(" + ErrorLine.printable(message) + ")"));
+                tell("(" + ErrorLine.printable(message) + ")");
+            } else if (warning.path("code").asString("").equals("truncated")) {
+                tellForgetting();
             }
         }
     }
@@ -178,29 +224,5 @@ final class SwarmConversation extends Conversation {
             told.put("tokens", chunk.at("/usage/completion_tokens").asInt());
         }
         return !thought.isEmpty() || !text.isEmpty();
-    }
-
-    private void tell(Map<String, Object> told) {
-        if (json) {
-            Map<String, Object> line = new LinkedHashMap<>(messages.getLast());
-            line.putAll(told);
-            Output.show(out, JsonMapper.shared().writeValueAsString(line) + System.lineSeparator());
-            return;
-        }
-        out.println();
-        if (told.containsKey("tokens_per_second")) {
-            System.err.printf(
-                    Locale.ROOT,
-                    "(%s tokens at %.1f tokens/s, the first after %.2f s; prompt of %s tokens)%n",
-                    told.get("tokens"),
-                    (Double) told.get("tokens_per_second"),
-                    (Double) told.get("first_token_seconds"),
-                    told.get("prompt_tokens"));
-        }
-        if ("cancelled".equals(told.get("stopped"))) {
-            System.err.println("(stopped)");
-        } else if ("length".equals(told.get("stopped"))) {
-            System.err.println("(ended at " + told.get("tokens") + " tokens, by --tokens or by the context's length)");
-        }
     }
 }

@@ -1,0 +1,190 @@
+package shoal.verticles.cli.model;
+
+import java.io.File;
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Stack;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.IParameterPreprocessor;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import shoal.codec.base.Bounds;
+import shoal.codec.wire.ModelPreset;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.Suggestion;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** What the options of {@code run} and {@code chat} choose, and {@code /set} changes. What is not set is left to the model. */
+final class ChatSettings {
+    static final String CONTEXT = "num_ctx";
+    static final List<String> PARAMETERS = List.of(
+            "temperature",
+            "top_k",
+            "top_p",
+            "min_p",
+            "typical_p",
+            "seed",
+            "num_predict",
+            CONTEXT,
+            "stop",
+            "repeat_penalty",
+            "repeat_last_n",
+            "presence_penalty",
+            "frequency_penalty",
+            "mirostat",
+            "mirostat_tau",
+            "mirostat_eta");
+
+    /** The words for thinking, and the {@code reasoning_effort} of each. */
+    private static final Map<String, String> EFFORTS =
+            Map.of("true", "medium", "false", "none", "low", "low", "medium", "medium", "high", "high", "max", "high");
+
+    private static final Pattern STOP_TEXT = Pattern.compile("\"(.+?)\"(?=\\s|$)|(\\S+)");
+
+    @Option(names = "--system", paramLabel = "TEXT", description = "What the model is told before all.")
+    @Nullable
+    String system;
+
+    @Option(names = "--hidethinking", description = "Do not show the model's thoughts.")
+    boolean hidesThoughts;
+
+    @Option(names = "--nowordwrap", description = "Let the terminal break lines, also within words.")
+    boolean leavesLines;
+
+    @Option(names = "--verbose", description = "Tell the speed of each reply.")
+    boolean verbose;
+
+    @Option(names = "--json", description = "Print one JSON object for each reply, and nothing else.")
+    boolean json;
+
+    @Option(
+            names = {"--keep-alive", "--keepalive"},
+            paramLabel = "TIME",
+            description = "How long the idle model stays loaded, such as 1h; -1 for ever (default: 5m).")
+    @Nullable
+    String keepAlive;
+
+    @Option(
+            names = "--think",
+            arity = "0..1",
+            paramLabel = "LEVEL",
+            preprocessor = LevelOrNothing.class,
+            description =
+                    "Whether a model that can think does so: true (also without a value), false, low, medium or high.")
+    private @Nullable String thinkOption;
+
+    @Option(
+            names = "--format",
+            paramLabel = "FORMAT",
+            description = "Answer in JSON: json, a JSON schema, or a file that has one.")
+    private @Nullable String formatOption;
+
+    /** Null to leave it to the model. */
+    @Nullable
+    String effort;
+
+    /** The JSON schema of answers; null for any text. */
+    @Nullable
+    JsonNode schema;
+
+    private final Map<String, Double> parameters = new TreeMap<>();
+    private List<String> stop = List.of();
+
+    /** Keeps a bare {@code --think} from taking the model's name or the prompt for its value. */
+    static final class LevelOrNothing implements IParameterPreprocessor {
+        @Override
+        @SuppressWarnings("JdkObsolete") // picocli's signature
+        public boolean preprocess(Stack<String> words, CommandSpec command, ArgSpec option, Map<String, Object> info) {
+            if (!"=".equals(info.get("separator")) && (words.isEmpty() || !EFFORTS.containsKey(words.peek()))) {
+                words.push("true");
+            }
+            return false;
+        }
+    }
+
+    /** Call it before anything is started for the chat. */
+    void readOptions() throws IOException {
+        if (thinkOption != null) {
+            think(thinkOption);
+        }
+        if (formatOption != null && !formatOption.isEmpty()) {
+            format(formatOption);
+        }
+    }
+
+    void think(String level) {
+        if (!(EFFORTS.get(level.toLowerCase(Locale.ROOT)) instanceof String known)) {
+            throw new IllegalArgumentException(
+                    "think is '" + level + "', allowed are true, false, low, medium and high");
+        }
+        effort = known;
+    }
+
+    void format(String typed) throws IOException {
+        String given = typed.equalsIgnoreCase("json") ? "{\"type\":\"object\"}" : typed.strip();
+        if (!given.startsWith("{") && !given.startsWith("@")) {
+            if (!new File(Home.ofUser().expand(given)).isFile()) {
+                throw new IllegalArgumentException("format is '" + Bounds.abridge(typed, 40)
+                        + "', allowed are json, a JSON schema, or a file that has one");
+            }
+            given = "@" + given;
+        }
+        JsonNode read = SamplingOptions.schema(given);
+        SamplingOptions.gbnf(read); // A schema that no grammar holds is refused now, and not at each message.
+        schema = read;
+    }
+
+    void parameter(String name, String value) {
+        if (!PARAMETERS.contains(name)) {
+            throw new IllegalArgumentException("there is no parameter " + name + " here; /set parameter lists them."
+                    + Suggestion.of(name, PARAMETERS));
+        }
+        if (name.equals("stop")) {
+            List<String> texts = STOP_TEXT
+                    .matcher(value)
+                    .results()
+                    .map(each -> each.group(each.group(1) == null ? 2 : 1))
+                    .toList();
+            stop = preset(texts).stop();
+            return;
+        }
+        double number = value.matches("[-+]?(\\d+\\.?\\d*|\\.\\d+)([eE][-+]?\\d{1,2})?")
+                ? Double.parseDouble(value)
+                : Double.NaN;
+        if (Double.isNaN(number)
+                || !(name.equals(CONTEXT) ? number > 0 && number == (int) number : ModelPreset.takes(name, number))) {
+            throw new IllegalArgumentException(
+                    name + " cannot be '" + value + "'; give a number in its range, written as 0.7 or 4096");
+        }
+        parameters.put(name, number);
+    }
+
+    /** The parameters of {@code /set}, which come before those of the options and of the model. */
+    ModelPreset preset() {
+        return preset(stop);
+    }
+
+    private ModelPreset preset(List<String> stops) {
+        return new ModelPreset(List.of(), "", List.of(), parameters, stops, "");
+    }
+
+    /** The same by Ollama's names. */
+    ObjectNode parameters() {
+        ObjectNode all = JsonMapper.shared().createObjectNode();
+        parameters.forEach((name, value) -> {
+            if (value == value.longValue()) {
+                all.put(name, value.longValue());
+            } else {
+                all.put(name, value);
+            }
+        });
+        return SwarmRequest.withStops(all, stop.isEmpty() ? null : stop);
+    }
+}

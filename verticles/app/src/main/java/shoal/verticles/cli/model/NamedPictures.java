@@ -1,0 +1,52 @@
+package shoal.verticles.cli.model;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/** Finds the pictures that a message names by their paths. */
+final class NamedPictures {
+    private static final Pattern ENDING = Pattern.compile("(?i)\\.(png|jpe?g|webp|gif|bmp)(?![\\w/\\\\]|\\.\\w)");
+    private static final String BEFORE_PATH = " \t\"'`‘“(<[=:,";
+    private static final int MAX_LENGTH = 300;
+
+    /** Each is looked for on disk at several lengths. */
+    private static final int MAX_NAMES = 100;
+
+    private NamedPictures() {}
+
+    /** The files that exist, each once. A path may have spaces, so the longest one counts. */
+    static List<Path> in(String message) {
+        return ENDING.matcher(message)
+                .results()
+                .limit(MAX_NAMES)
+                .flatMap(ending -> IntStream.rangeClosed(
+                        Math.max(message.lastIndexOf('\n', ending.start()) + 1, ending.start() - MAX_LENGTH),
+                        ending.start())
+                        .filter(start -> start == 0
+                                || message.charAt(start - 1) == '\n'
+                                || BEFORE_PATH.indexOf(message.charAt(start - 1)) >= 0)
+                        // What follows the scheme of an address would pass for a path, on Windows for one of another
+                        // host.
+                        .filter(start -> !message.startsWith("//", start))
+                        .mapToObj(start -> ChatImages.find(message.substring(start, ending.end())))
+                        .flatMap(Optional::stream)
+                        .findFirst()
+                        .stream())
+                .map(path -> path.toAbsolutePath().normalize())
+                .distinct()
+                .toList();
+    }
+
+    /** The first word that can only be meant as a picture's path. */
+    static Optional<String> meantIn(String message) {
+        return Pattern.compile("(?<!\\S)(\\.{0,2}|~)/[^\\s/]\\S{0," + MAX_LENGTH + "}" + ENDING)
+                .matcher(message)
+                .results()
+                .map(MatchResult::group)
+                .findFirst();
+    }
+}

@@ -1,0 +1,31 @@
+package shoal.verticles.cli.model;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class NamedPicturesTest {
+    @ParameterizedTest
+    @CsvSource(delimiter = '~', quoteCharacter = '^', textBlock = """
+            What is in D/a.png? ~ a.png
+            D/a.png, D/a.png and (D/my b.JPG). ~ a.png;my b.JPG
+            See 'D/my b.JPG' ~ my b.JPG
+            See D/my\\ b.JPG now ~ my b.JPG
+            Is D/c.png or D/a.png.txt there? ~ ^^
+            """)
+    void findsTheFilesThatExist(String message, String names, @TempDir Path folder) throws IOException {
+        Files.createFile(folder.resolve("a.png"));
+        Files.createFile(folder.resolve("my b.JPG"));
+        assertEquals(
+                names,
+                NamedPictures.in(message.replace("D/", folder.toString().replace('\\', '/') + "/")).stream()
+                        .map(path -> String.valueOf(path.getFileName()))
+                        .collect(Collectors.joining(";")));
+    }
+}
