@@ -137,6 +137,35 @@ class OnDemandIT {
     }
 
     @Test
+    @Tag("slow")
+    void aModelFromAModelfileSeesThePictureInItsPrompt() throws Exception {
+        Path model = directory.resolve("models/seeing.gguf");
+        TinyModels.writeSeeing(0, model);
+        Path projector = Files.move(model.resolveSibling("mmproj-F32.gguf"), directory.resolve("eyes.gguf"));
+        JoinIT.api(start("desk", "up", model.toString(), "--mmproj", projector.toString()));
+        await(() -> command("desk", "list").contains("linked"));
+        Path modelfile = Files.writeString(model.resolveSibling("Modelfile"), "FROM ./seeing.gguf\nSYSTEM Look.");
+        command(
+                "desk",
+                "create",
+                "eye",
+                "-f",
+                modelfile.toString()); // It pulls the file again, far from its projector.
+        assertTrue(command("desk", "show", "eye", "--modelfile").contains("SYSTEM \"Look.\""));
+
+        Program.Running run = program.start(
+                "command",
+                "run",
+                "eye",
+                "What is " + TinyModels.ofImages("square.png") + "?",
+                "--tokens=1",
+                store("desk"));
+        run.closeInput();
+        assertEquals(0, run.awaitExit(), run::said);
+        assertTrue(run.said().contains("is shown to the model"), run::said);
+    }
+
+    @Test
     void aModelStaysForItsKeepAliveAndForNoClientThatHasLeft() throws Exception {
         var desk = start("desk", "up");
         JoinIT.api(desk);

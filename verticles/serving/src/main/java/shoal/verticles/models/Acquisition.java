@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
@@ -24,6 +25,7 @@ import shoal.verticles.hub.HeaderWatch;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.membership.ModelBook;
 import shoal.verticles.store.StoredFile;
 
 /** The work of one {@link Pull}: it finds room for a model, gets its files, and describes them. It blocks. */
@@ -104,7 +106,24 @@ final class Acquisition {
             pull.writes(preview.path());
         }
         Path path = resolver.resolve(name.typed());
-        return whole(path, projector(preview.header(), path), parts);
+        ModelFiles files = whole(path, projector(preview.header(), path), parts);
+        return files.projector() == null && earlierProjector(files) instanceof Path earlier
+                ? whole(path, host.disk().serve(name.shown(), ProjectorNames.forModel(file), List.of(earlier)), parts)
+                : files;
+    }
+
+    /** One that {@code up --mmproj} has named lies elsewhere, and must outlast another pull of the same weights. */
+    private @Nullable Path earlierProjector(ModelFiles files) {
+        ModelBook book = host.book().models();
+        return book.list().find(name.shown()).stream()
+                .filter(entry -> entry.files() instanceof ModelFiles earlier
+                        && earlier.projector() != null
+                        && earlier.root().equals(files.root()))
+                .flatMap(entry -> Stream.of(book.namedLinks(), book.pulledLinks())
+                        .map(links -> links.resolve(ProjectorNames.forModel(entry.file()))))
+                .filter(Files::exists)
+                .findFirst()
+                .orElse(null);
     }
 
     private long room(Path place) throws IOException {
