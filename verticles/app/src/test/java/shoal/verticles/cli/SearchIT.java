@@ -45,7 +45,7 @@ final class SearchIT {
                     both.matches(
                             "(?s).*:4b [^\n]* alone +about .*:8b [^\n]* fits on \\w+ \\+ \\w+ +about .*:14b [^\n]* needs 2.1 GB more memory.*"),
                     both);
-            String doctor = program.run("laptop", "doctor").said();
+            String doctor = program.run("laptop", "doctor").out();
             assertTrue(
                     doctor.lines()
                             .anyMatch(line -> line.matches("qwen3:8b .* fits on \\w+ \\+ \\w+.* 7.2 GB of memory.*")),

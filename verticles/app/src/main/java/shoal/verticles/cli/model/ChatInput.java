@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.CharacterCodingException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import org.jline.keymap.KeyMap;
 import org.jline.reader.EndOfFileException;
@@ -88,7 +89,7 @@ interface ChatInput extends AutoCloseable {
                     suspends = true;
                     throw new UserInterruptException(reader.getBuffer().toString());
                 };
-                reader.getKeyMaps().get(LineReader.MAIN).bind(suspend, KeyMap.ctrl('Z'));
+                Objects.requireNonNull(reader.getKeyMaps().get(LineReader.MAIN)).bind(suspend, KeyMap.ctrl('Z'));
             }
         }
 
