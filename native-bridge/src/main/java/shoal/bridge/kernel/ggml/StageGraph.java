@@ -114,8 +114,7 @@ final class StageGraph implements AutoCloseable {
         }
     }
 
-    @Nullable
-    HostRows ahead() {
+    @Nullable HostRows ahead() {
         return builder.ahead;
     }
 

@@ -13,6 +13,7 @@ import shoal.bridge.library.WindowsConsole;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.launcher.Signals;
 import shoal.verticles.service.Restarts;
+import shoal.verticles.service.UserService;
 
 /** Windows has no {@code execv}, so {@link Relaunch} starts a second JVM. This makes the two behave as one process. */
 final class WindowsChild {
@@ -43,7 +44,9 @@ final class WindowsChild {
 
     private static int runOnce(List<String> command) throws IOException, InterruptedException {
         try (var _ = WindowsConsole.useUtf8AndAnsi()) {
-            Process child = new ProcessBuilder(command).inheritIO().start();
+            var builder = new ProcessBuilder(command).inheritIO();
+            builder.environment().putAll(UserService.variablesOf(System.getProperties()));
+            Process child = builder.start();
             Signals.on("INT", () -> {}); // Both get Ctrl-C, and the child decides whether it means the end.
             return child.waitFor();
         }

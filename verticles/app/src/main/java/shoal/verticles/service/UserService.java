@@ -9,6 +9,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
+import java.util.stream.Collectors;
 import shoal.verticles.config.Home;
 import shoal.verticles.disk.AtomicFile;
 
@@ -18,7 +20,7 @@ import shoal.verticles.disk.AtomicFile;
  */
 public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler {
     /** A task of Windows can have no variables. Its JVM gets each as a property that begins so, and passes it to its child. */
-    public static final String VARIABLE = "shoal.variable.";
+    static final String VARIABLE = "shoal.variable.";
 
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
@@ -39,6 +41,13 @@ public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler
         return system.startsWith("Windows")
                 ? new TaskScheduler(home, System.getenv())
                 : system.startsWith("Mac") ? new Launchd(home) : new Systemd(home, System.getenv());
+    }
+
+    /** The variables that a task of Windows has given its JVM. */
+    public static Map<String, String> variablesOf(Properties properties) {
+        return properties.stringPropertyNames().stream()
+                .filter(name -> name.startsWith(VARIABLE))
+                .collect(Collectors.toMap(name -> name.substring(VARIABLE.length()), properties::getProperty));
     }
 
     /** The service's definition. */

@@ -211,8 +211,7 @@ final class MachineProcess implements AutoCloseable {
     }
 
     /** The page's address, or null on a machine that may not ask. */
-    @Nullable
-    String page() {
+    @Nullable String page() {
         String api = started().api();
         return api == null ? null : api.substring(0, api.lastIndexOf('/'));
     }

@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.stream.IntStream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
@@ -73,5 +74,8 @@ class UserServiceTest {
         byte[] task =
                 new TaskScheduler(HOME, Map.of()).definition(COMMAND, variables).getBytes(StandardCharsets.UTF_16LE);
         assertTrue(texts(task, "Arguments").getFirst().startsWith("\"-Dshoal.variable.HF_HOME=/mnt/a & b\" "));
+        var properties = new Properties();
+        properties.putAll(Map.of("shoal.variable.HF_HOME", "/mnt/a & b", "shoal.parent", "1"));
+        assertEquals(variables, UserService.variablesOf(properties));
     }
 }

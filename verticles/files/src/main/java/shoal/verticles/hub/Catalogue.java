@@ -31,6 +31,11 @@ public final class Catalogue {
             Pattern.compile("[a-z][\\w.-]{0,63}(:[\\w.-]{0,63})?(?<!\\.gguf|\\.safetensors)");
     private static final List<Entry> ENTRIES = rows(false).map(Catalogue::entry).toList();
 
+    /** Names that scripts may have. They are offered no more, since their files have the old form of deepseek2. */
+    private static final Map<String, String> RETIRED = Map.of(
+            "deepseek-coder-v2", "hf.co/bartowski/DeepSeek-Coder-V2-Lite-Instruct-GGUF:Q4_K_M",
+            "deepseek-v3", "hf.co/unsloth/DeepSeek-V3-GGUF:Q4_K_M");
+
     /** By family. */
     static final Map<String, Map<String, Double>> SAMPLING =
             rows(true).collect(Collectors.toMap(columns -> columns[0], Catalogue::parameters));
@@ -131,6 +136,9 @@ public final class Catalogue {
     static String expand(String name) {
         if (find(name) instanceof Entry entry) {
             return entry.address();
+        }
+        if (RETIRED.get(lower(name).replaceFirst(":(latest|16b|671b)$", "")) instanceof String address) {
+            return address;
         }
         String type = name.substring(name.lastIndexOf('-') + 1).strip();
         return name.contains(":")

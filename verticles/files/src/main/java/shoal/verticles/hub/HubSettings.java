@@ -56,8 +56,7 @@ final class HubSettings {
     }
 
     /** The variable that forbids requests, or null if they are allowed. */
-    @Nullable
-    String offlineVariable() {
+    @Nullable String offlineVariable() {
         String variable = first("HF_HUB_OFFLINE").isEmpty() ? "TRANSFORMERS_OFFLINE" : "HF_HUB_OFFLINE";
         return isTrue(variable) ? variable : null;
     }

@@ -127,4 +127,10 @@ class CatalogueTest {
                     entry.name());
         }
     }
+
+    @Test
+    void aNameThatIsOfferedNoMoreStillMeansItsModel() {
+        assertEquals("hf.co/unsloth/DeepSeek-V3-GGUF:Q4_K_M", Catalogue.expand("deepseek-v3:671b"));
+        assertEquals(List.of(), Catalogue.search("deepseek-coder-v2"));
+    }
 }

@@ -679,8 +679,7 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** A stage whose new group is still slow for want of compiled code, or null. */
-    @Nullable
-    Stage withColdGroup() {
+    @Nullable Stage withColdGroup() {
         return open.stream()
                 .map(Open::stage)
                 .filter(stage -> GroupLeader.needsWarmUp(stage.compiled()))
@@ -775,8 +774,7 @@ public final class StageHost implements AutoCloseable {
     /**
      * The stage of a shard, by its pieces root or its info-hash, or null. It is open, or its first layers are here and the others come.
      */
-    @Nullable
-    Stage find(Hash256 hash, LayerRange layers) {
+    @Nullable Stage find(Hash256 hash, LayerRange layers) {
         for (Open known : usable()) {
             if ((known.shard().piecesRoot().equals(hash)
                             || known.shard().infoHash().equals(hash))
@@ -792,8 +790,7 @@ public final class StageHost implements AutoCloseable {
      *
      * @throws shoal.codec.base.MalformedException if it is no vocabulary that is known here
      */
-    @Nullable
-    Tokenizer tokenizer(Hash256 hash, LayerRange layers) {
+    @Nullable Tokenizer tokenizer(Hash256 hash, LayerRange layers) {
         for (Open known : usable()) {
             if ((known.shard().piecesRoot().equals(hash)
                             || known.shard().infoHash().equals(hash))

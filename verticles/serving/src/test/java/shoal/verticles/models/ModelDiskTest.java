@@ -1,22 +1,24 @@
 package shoal.verticles.models;
 
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import io.vertx.core.Vertx;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.store.ShardStore;
-import java.nio.file.Path;
-import java.util.Map;
-import java.util.List;
-import java.io.IOException;
-import java.util.HashMap;
-import java.nio.file.Files;
-import shoal.verticles.bus.CommandBus;
 import shoal.codec.member.Charter;
 import shoal.codec.metainfo.BlockHasher;
-import org.junit.jupiter.api.AfterEach;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.store.ShardStore;
+
 /** What a removal deletes outside the store. */
 class ModelDiskTest {
     private static final Path MODEL =
@@ -77,6 +79,10 @@ class ModelDiskTest {
                 stores.get(name),
                 bus,
                 SwarmBook.open(store).orElseThrow().models(),
-                Map.of("HF_HOME", directory.resolve(cache).toString(), "SHOAL_STORE", directory.resolve("default").toString()));
+                Map.of(
+                        "HF_HOME",
+                        directory.resolve(cache).toString(),
+                        "SHOAL_STORE",
+                        directory.resolve("default").toString()));
     }
 }

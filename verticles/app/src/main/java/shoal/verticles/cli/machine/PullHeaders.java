@@ -1,6 +1,5 @@
 package shoal.verticles.cli.machine;
 
-import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -8,6 +7,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.Variables;

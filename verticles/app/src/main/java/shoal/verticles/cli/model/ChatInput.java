@@ -31,8 +31,7 @@ interface ChatInput extends AutoCloseable {
      * @return the next line without its end, or all lines of a paste; null at the end of all
      * @throws CancellationException if the user drops the message by Ctrl-C
      */
-    @Nullable
-    String line(String sign) throws IOException;
+    @Nullable String line(String sign) throws IOException;
 
     /** Shows a few characters before the sign, also while a line is typed. Any thread may call it. */
     default void status(String text) {}

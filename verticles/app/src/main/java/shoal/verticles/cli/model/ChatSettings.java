@@ -49,8 +49,7 @@ final class ChatSettings {
     private static final Pattern STOP_TEXT = Pattern.compile("\"(.+?)\"(?=\\s|$)|(\\S+)");
 
     @Option(names = "--system", paramLabel = "TEXT", description = "What the model is told before all.")
-    @Nullable
-    String system;
+    @Nullable String system;
 
     @Option(names = "--hidethinking", description = "Do not show the model's thoughts.")
     boolean hidesThoughts;
@@ -68,8 +67,7 @@ final class ChatSettings {
             names = {"--keep-alive", "--keepalive"},
             paramLabel = "TIME",
             description = "How long the idle model stays loaded, such as 1h; -1 for ever (default: 5m).")
-    @Nullable
-    String keepAlive;
+    @Nullable String keepAlive;
 
     @Option(
             names = "--think",
@@ -87,12 +85,10 @@ final class ChatSettings {
     private @Nullable String formatOption;
 
     /** Null to leave it to the model. */
-    @Nullable
-    String effort;
+    @Nullable String effort;
 
     /** The JSON schema of answers; null for any text. */
-    @Nullable
-    JsonNode schema;
+    @Nullable JsonNode schema;
 
     private final Map<String, Double> parameters = new TreeMap<>();
     private List<String> stop = List.of();

@@ -145,8 +145,7 @@ final class MachineOptions {
 
     private List<String> notes = List.of();
 
-    @Nullable
-    String name() {
+    @Nullable String name() {
         return name;
     }
 
@@ -194,16 +193,14 @@ final class MachineOptions {
     }
 
     /** The swarm that this machine owns, unless it is a member of another already. */
-    @Nullable
-    MachineStore ownSwarm() throws IOException {
+    @Nullable MachineStore ownSwarm() throws IOException {
         return membership() != null
                 ? null
                 : MachineStore.find(store, MachineStore.OWNER).orElse(null);
     }
 
     /** The swarm that this machine has joined. */
-    @Nullable
-    MachineStore membership() throws IOException {
+    @Nullable MachineStore membership() throws IOException {
         return MachineStore.find(store, MachineStore.MEMBER)
                 .filter(found -> !found.book().isOwner())
                 .orElse(null);

@@ -142,8 +142,7 @@ public final class UpCommand implements Callable<Integer> {
             MachineOptions.enter(
                     chosen.store(), SwarmBook.machineKey(chosen.store()).nodeId(), true);
         }
-        @Nullable
-        Charter earlier = before.map(
+        @Nullable Charter earlier = before.map(
                         book -> book.administration().signedRoster().charter())
                 .orElse(null);
         boolean staysPrivate = isPrivate(earlier);
