@@ -48,6 +48,7 @@ final class SearchIT {
             String doctor = program.run("laptop", "doctor").out();
             assertTrue(
                     doctor.lines()
+                            .limit(1)
                             .anyMatch(line -> line.matches("qwen3:8b .* fits on \\w+ \\+ \\w+.* 7.2 GB of memory.*")),
                     doctor);
             assertEquals(
