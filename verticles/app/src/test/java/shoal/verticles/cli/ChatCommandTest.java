@@ -25,6 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -32,6 +33,8 @@ import javax.imageio.ImageIO;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.GgufWriter;
@@ -387,13 +390,17 @@ class ChatCommandTest {
         assertTrue(err.contains("think is 'much'"), err);
     }
 
-    @Test
-    void aSwarmIsSentWhatIsSetAndNothingElse() throws IOException {
+    /** A model with messages of its own is a saved chat, which may be too long from the start. */
+    @ParameterizedTest
+    @ValueSource(strings = {"", "'messages':[{}],"})
+    void aSwarmIsSentWhatIsSetAndNothingElse(String saved) throws IOException {
         List<JsonNode> asked = new CopyOnWriteArrayList<>();
         HttpServer swarm = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         Map.of(
-                        "/api/show", "{'parameters':'num_ctx 400','capabilities':['vision','thinking']}",
-                        "/v1/chat/completions", "data: {'choices':[{'delta':{'content':'Yes'}}]}\n\ndata: [DONE]\n\n")
+                        "/api/show",
+                        "{" + saved + "'parameters':'num_ctx 400','capabilities':['vision','thinking']}",
+                        "/v1/chat/completions",
+                        "data: {'choices':[{'delta':{'content':'Yes'}}]}\n\ndata: [DONE]\n\n")
                 .forEach((route, answer) -> swarm.createContext(route, exchange -> {
                     try (exchange) {
                         if (JSON.readTree(exchange.getRequestBody()) instanceof ObjectNode body
@@ -418,8 +425,10 @@ class ChatCommandTest {
         } finally {
             swarm.stop(0);
         }
+        assertEquals("// Hi", asked.getFirst().at("/messages/0/content").asString(), err);
         assertEquals(
-                JSON.readTree("{\"messages\":[{\"role\":\"user\",\"content\":\"// Hi\"}]}"), asked.getFirst(), err);
+                saved.isEmpty() ? Set.of("messages") : Set.of("messages", "truncate_prompt_tokens", "num_ctx"),
+                Set.copyOf(asked.getFirst().propertyNames()));
         assertEquals(
                 "image_url", asked.getLast().at("/messages/2/content/0/type").asString(), err);
         assertEquals(JSON.readTree("""

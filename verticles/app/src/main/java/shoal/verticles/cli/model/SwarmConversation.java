@@ -138,8 +138,11 @@ final class SwarmConversation extends Conversation {
             body.without("grammar").set("json_schema", settings.schema);
         }
         int window = body.remove(ChatSettings.CONTEXT) instanceof JsonNode given ? given.asInt() : Integer.MAX_VALUE;
-        if (messages.stream().anyMatch(message -> "assistant".equals(message.get("role")))) {
-            window = Math.min(window, contextLength());
+        JsonNode model = describeIfKnown();
+        if (model.has("messages") // A saved chat brings its earlier turns.
+                || messages.stream().anyMatch(message -> "assistant".equals(message.get("role")))) {
+            Matcher told = CONTEXT_LINE.matcher(model.path("parameters").asString(""));
+            window = told.find() ? Math.min(window, Integer.parseInt(told.group(1))) : window;
             // With num_ctx beside it, the limit refuses no question that is longer by itself.
             int most = window - window / ANSWER_PART;
             body.put("truncate_prompt_tokens", most).put(ChatSettings.CONTEXT, most);
@@ -147,15 +150,13 @@ final class SwarmConversation extends Conversation {
         return body;
     }
 
-    /** It is asked each time, since a model is loaded with as much as then fits. */
-    private int contextLength() throws InterruptedException {
+    /** It is asked each time, since a model is loaded with as much context as then fits. */
+    private JsonNode describeIfKnown() throws InterruptedException {
         try {
-            Matcher told = CONTEXT_LINE.matcher(describe().path("parameters").asString(""));
-            return told.find() ? Integer.parseInt(told.group(1)) : Integer.MAX_VALUE;
+            return describe();
         } catch (IOException unknown) {
-            return Integer
-                    .MAX_VALUE; // An older coordinator has no such route, and any other failure is the request's to
-            // report.
+            // An older coordinator has no such route, and any other failure is the request's to report.
+            return fields.objectNode();
         }
     }
 
