@@ -94,8 +94,7 @@ public record Variables(Map<String, String> environment) {
         var taken = new ArrayList<String>();
         var unused = new ArrayList<String>();
         for (String variable : new TreeSet<>(environment.keySet())) {
-            if (variable.startsWith("OLLAMA_")
-                    && !variable.equals("OLLAMA_MODELS")
+            if (variable.matches("OLLAMA_(?!MODELS$|NOHISTORY$).*")
                     && !value(variable).isEmpty()) {
                 String key = OF_OLLAMA.getOrDefault(variable, "");
                 if (deciding(key, saved).equals(variable) && (isOwner || SettingScope.of(key) != SettingScope.SWARM)) {

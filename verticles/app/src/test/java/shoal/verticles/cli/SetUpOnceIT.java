@@ -134,7 +134,10 @@ final class SetUpOnceIT {
     @Test
     void chatAndGenerateFindTheRunningMachine() throws Exception {
         stayOnLoopback("kitchen");
+        program.environment("OLLAMA_KV_CACHE_TYPE", "f16");
         String page = api(run("kitchen", "up", Program.MODEL.toString(), "-d")).replace("/v1", "");
+        program.environmentAsBefore();
+        program.environment("XDG_CONFIG_HOME", directory.toString());
         List<String> wish = List.of("generate", "--prompt", "Once upon a time", "--tokens", "12", "--temperature", "0");
         Function<List<String>, String> generated = where ->
                 run("kitchen", Stream.concat(wish.stream(), where.stream()).toArray(String[]::new));
@@ -169,7 +172,7 @@ final class SetUpOnceIT {
                 "1");
         assertTrue(run("kitchen", "ps", "--json").matches("(?s).*\"expires_in\":7\\d{3}\\b.*"));
         assertTrue(run("kitchen", "config", "set", "memory", "1.5G").endsWith("shoal restart"));
-        assertTrue(run("kitchen", "restart").contains("page and API"));
+        assertTrue(run("kitchen", "restart").contains("Taken from Ollama's variables: OLLAMA_KV_CACHE_TYPE"));
     }
 
     @Test

@@ -21,6 +21,7 @@ import tools.jackson.databind.node.JsonNodeFactory;
  */
 record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
+    private static final long MIB = 1 << 20;
     private static final Set<String> ON = Set.of("on", "yes", "true", "1");
     private static final Set<String> OFF = Set.of("off", "no", "false", "0", "none");
 
@@ -104,7 +105,9 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
             return 0L;
         }
         if (word.endsWith("%")) {
-            return whole() instanceof LongSupplier whole ? Amounts.share(word, whole) : null;
+            Long share = whole() instanceof LongSupplier whole ? Amounts.share(word, whole) : null;
+            // Whole mebibytes can be read, and typed again.
+            return share != null && share > MIB && ProfileReader.isSize(key) ? Long.valueOf(share / MIB * MIB) : share;
         }
         if (ProfileReader.isSize(key)) {
             return Amounts.bytes(word);

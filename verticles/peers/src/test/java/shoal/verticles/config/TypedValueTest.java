@@ -74,9 +74,12 @@ class TypedValueTest {
                 .set("store.quotaBytes=100 %")
                 .storeDirectory(directory.resolve("not/made/yet"))
                 .read();
-        assertEquals(Profile.Compute.machineMemoryBytes() / 2, profile.compute().memoryBytes());
+        assertEquals(
+                Profile.Compute.machineMemoryBytes() >> 21 << 20,
+                profile.compute().memoryBytes());
         assertEquals(Math.ceilDiv(Cores.count(), 100), profile.compute().threads());
-        assertEquals(directory.toFile().getTotalSpace(), profile.store().quotaBytes());
+        assertEquals(
+                directory.toFile().getTotalSpace() >> 20 << 20, profile.store().quotaBytes());
     }
 
     @ParameterizedTest

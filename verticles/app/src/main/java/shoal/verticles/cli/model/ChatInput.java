@@ -47,7 +47,11 @@ interface ChatInput extends AutoCloseable {
     static ChatInput open(List<String> commands, ChatHistory history, Runnable stopsReply) {
         if (isTyped()) {
             try {
-                Terminal terminal = TerminalBuilder.builder().dumb(false).build();
+                // Its question to the terminal about graphemes would swallow what was typed while the model loaded.
+                Terminal terminal = TerminalBuilder.builder()
+                        .dumb(false)
+                        .graphemeCluster(false)
+                        .build();
                 if (Windows.IS_HERE) { // There JLine takes the signal over, and would end the process.
                     terminal.handle(Terminal.Signal.INT, _ -> stopsReply.run());
                 }

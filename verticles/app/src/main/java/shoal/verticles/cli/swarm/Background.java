@@ -21,8 +21,10 @@ import shoal.verticles.service.OwnProgram;
 import shoal.verticles.service.Restarts;
 import shoal.verticles.service.UserService;
 import shoal.verticles.swarm.Orders;
+import shoal.verticles.swarm.Variables;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.MissingNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Runs a machine whose store is prepared without a terminal, and shows how its start goes. */
@@ -61,6 +63,7 @@ final class Background {
                 .createObjectNode()
                 .put("pid", ProcessHandle.current().pid());
         words.stream().skip(WORDS_BEFORE_OPTIONS).forEach(note.putArray("options")::add);
+        Variables.ofProcess().forService().forEach(note.putObject("variables")::put);
         try {
             AtomicFile.write(store.resolve(START_NOTE), note.toString(), AtomicFile.Option.OWNER_ONLY);
         } catch (IOException full) {
@@ -70,8 +73,7 @@ final class Background {
 
     /** The options of the running machine; empty if it runs in a terminal, or is of an earlier version. */
     Optional<List<String>> options() throws IOException {
-        Path file = machine.path().resolve(START_NOTE);
-        JsonNode note = JsonMapper.shared().readTree(Files.exists(file) ? Files.readString(file) : "{}");
+        JsonNode note = startNote();
         return Orders.process(machine.path())
                 .filter(process -> process.pid() == note.path("pid").asLong(0))
                 .map(_ -> note.path("options")
@@ -80,7 +82,12 @@ final class Background {
                         .toList());
     }
 
-    /** Ends the machine, and starts it as it was started. Returns whether it runs. */
+    private JsonNode startNote() throws IOException {
+        Path file = machine.path().resolve(START_NOTE);
+        return JsonMapper.shared().readTree(Files.exists(file) ? Files.readString(file) : "{}");
+    }
+
+    /** Ends the machine, and starts it as it was started, but with the variables that this shell has too. Returns whether it runs. */
     boolean restart() throws IOException, InterruptedException {
         List<String> options = options()
                 .orElseThrow(() -> new IOException(
@@ -88,7 +95,7 @@ final class Background {
                                 + machine.command() + " --background"));
         DownCommand.end(machine);
         log.next();
-        return start(options, isService(options));
+        return start(options, isService(options), startNote().path("variables"));
     }
 
     private boolean isService(List<String> options) throws IOException {
@@ -97,16 +104,18 @@ final class Background {
 
     /** Starts the machine's service if it has one and there are no options, and else a process. Returns whether it runs. */
     boolean start(List<String> options) throws IOException, InterruptedException {
-        return start(options, options.isEmpty() && isService(options));
+        return start(options, options.isEmpty() && isService(options), MissingNode.getInstance());
     }
 
-    private boolean start(List<String> options, boolean asService) throws IOException, InterruptedException {
+    private boolean start(List<String> options, boolean asService, JsonNode earlierVariables)
+            throws IOException, InterruptedException {
         System.out.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
         if (asService) {
             UserService.ofSystem().start();
             return awaitStart(() -> true);
         }
         var builder = new ProcessBuilder(command(options));
+        earlierVariables.forEachEntry((name, value) -> builder.environment().putIfAbsent(name, value.asString()));
         builder.environment().put(Restarts.BY_COMMAND, "true");
         Process process = builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(
