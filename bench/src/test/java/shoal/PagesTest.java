@@ -15,6 +15,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
@@ -27,13 +28,15 @@ import shoal.codec.wire.StreamKind;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Checks the manual against the code: dependencies, profile keys, commands, options and links. */
+/** Checks the manual against the code: dependencies, profile keys, commands, options, messages and links. */
 class PagesTest {
     private static final Path ROOT = HouseTest.repository();
 
     /** Matches a call at the start of a shell command or after variables, and captures its arguments. */
     private static final String CALL = "(?m)(?:^|[|;&(]|sudo) *(?:[A-Z_]+=\\S* +)*"
             + "(?:\\./shoal|shoal|java -jar shoal\\.jar) +([^\\s|;&)][^\n|;&)]*)";
+
+    private static final String COMMENT_OR_LITERAL = "(?s:/\\*.*?\\*/)|//.*|\"(?:[^\"\\\\\n]++|\\\\.)*+\"";
 
     @Test
     void everythingPinnedInTheRootPomIsExplained() throws Exception {
@@ -63,7 +66,7 @@ class PagesTest {
 
     @Test
     void theTableOfRightsNamesTheStreamsThatEachRightAdds() throws IOException {
-        String page = page("docs/use/JOINING.md");
+        String page = page("docs/operate/MEMBERSHIP.md");
         for (Right right : Right.values()) {
             String row = page.lines()
                     .filter(line -> line.startsWith("| `" + right.text() + "` |"))
@@ -170,6 +173,54 @@ class PagesTest {
                 .filter(name -> matches("`(shoal )?" + name + "[ `]", page).isEmpty())
                 .toList();
         assertEquals(List.of(), missing, "not on docs/use/COMMANDS.md");
+    }
+
+    /** Rows are {@code | `message` | remedy |}, with … for what varies. One class must have all other words, in their order. */
+    @Test
+    void everyMessageOnThePageOfTroublesIsInTheSources() throws IOException {
+        List<String> classes = textsOfEachClass();
+        List<MatchResult> rows = matches("(?m)^\\| `([^`]+)`", page("docs/use/TROUBLES.md"));
+        assertTrue(rows.size() > 30, "only " + rows.size() + " messages were found");
+        List<String> stale = rows.stream()
+                .map(row -> row.group(1))
+                .filter(message -> classes.stream().noneMatch(texts -> hasInOrder(texts, message.split("…"))))
+                .toList();
+        assertEquals(List.of(), stale, "on docs/use/TROUBLES.md, and in no class");
+    }
+
+    private static boolean hasInOrder(String text, String[] parts) {
+        int from = 0;
+        for (String part : parts) {
+            int at = text.indexOf(part, from);
+            if (at < 0) {
+                return false;
+            }
+            from = at + part.length();
+        }
+        return true;
+    }
+
+    /** Returns the string literals of each class of the product, one a line. Literals that only a + parts are joined. */
+    private static List<String> textsOfEachClass() throws IOException {
+        var classes = new ArrayList<String>();
+        for (String module : List.of("codec", "native-bridge", "verticles")) {
+            try (Stream<Path> files = Files.walk(ROOT.resolve(module))) {
+                for (Path file : files.filter(PagesTest::isMainSource).toList()) {
+                    String source = Files.readString(file).replaceAll("\"\\s*\\+\\s*\"", "");
+                    classes.add(matches(COMMENT_OR_LITERAL, source).stream()
+                            .map(MatchResult::group)
+                            .filter(found -> found.startsWith("\""))
+                            .map(literal -> literal.replace("\\\"", "\""))
+                            .collect(Collectors.joining("\n")));
+                }
+            }
+        }
+        return classes;
+    }
+
+    private static boolean isMainSource(Path file) {
+        String path = file.toString().replace('\\', '/');
+        return path.endsWith(".java") && path.contains("/src/main/");
     }
 
     /** Each option must belong to the command that it follows. */

@@ -25,7 +25,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
-/** The rules of docs/use/ADMINISTRATORS.md, by example and in swarms that are split at random. */
+/** The rules of docs/operate/MEMBERSHIP.md, by example and in swarms that are split at random. */
 class AdministrationTest {
     private static final List<TestKey> KEYS =
             Stream.generate(TestKey::create).limit(12).toList();
