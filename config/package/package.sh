@@ -128,7 +128,7 @@ make_packages() { # [--quick]
   if [ $os = windows ]; then # Maven runs no shell script there, and packs what it finds.
     local native=$home/native-bridge/target/classes/native
     [ -z "${SHOAL_KERNELS:-}" ] || { mkdir -p "$native" && cp -R "$SHOAL_KERNELS"/. "$native"; }
-    [ -f "$native/windows-$arch/shoal.dll" ] || say "the package gets no native kernels, and will be slower. docs/use/WINDOWS.md says how to add them."
+    [ -f "$native/windows-$arch/shoal.dll" ] || say "the package gets no native kernels, and will be slower. docs/operate/PACKAGES.md says how to add them."
   fi
   build_jar
   set -eo pipefail

@@ -145,7 +145,7 @@ export interface PrefillOptions {
   timeoutMs?: number;
 }
 
-/** One thing that a layer remembers of positions first..end-1, in the layout of docs/use/PREFIXES.md. */
+/** One thing that a layer remembers of positions first..end-1, in the layout of docs/operate/KEPT-PREFIXES.md. */
 export interface StatePart {
   layer: number;
   /** Counts over the whole model. Most models have one part in each layer: its keys and values. */

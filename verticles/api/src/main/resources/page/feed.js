@@ -1,4 +1,4 @@
-// Follows /v1/shoal/events, whose fields docs/use/PAGE.md explains.
+// Follows /v1/shoal/events, whose fields docs/operate/PAGE-ROUTES.md explains.
 
 import { events } from "./api.js";
 
