@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -19,6 +20,7 @@ import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.config.Amounts;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.Suggestion;
@@ -58,7 +60,12 @@ public final class Main {
         line.setCaseInsensitiveEnumValuesAllowed(true);
         line.setExpandAtFiles(false); // a prompt may begin with @, and --json-schema reads @FILE itself
         line.registerConverter(Path.class, Main::path);
-        registerNumber(line, int.class, Integer.class, Integer::valueOf, "whole number");
+        registerNumber(
+                line,
+                int.class,
+                Integer.class,
+                text -> Integer.valueOf(Objects.toString(Amounts.count(text), text)),
+                "whole number");
         registerNumber(line, long.class, Long.class, Long::valueOf, "whole number");
         registerNumber(line, float.class, Float.class, Float::valueOf, "number");
         line.setParameterExceptionHandler((failure, _) -> {

@@ -318,6 +318,8 @@ public final class RoleProcess {
         opened.limit(profile.store().quotaBytes());
         if (parts.isMachine() && profile.store().quotaBytes() == 0) {
             opened.keepReserve();
+        } else if (!parts.isMachine() && profile.store().quotaBytes() > 0) {
+            opened.takeOverUnmarked();
         }
         store = opened;
         if (parts.computes()) {

@@ -26,7 +26,7 @@ public final class SettingNames {
     }
 
     /** Such as {@code SHOAL_MEMORY}. */
-    static String variable(String shortName) {
+    public static String variable(String shortName) {
         return "SHOAL_" + shortName.toUpperCase(Locale.ROOT).replace('-', '_');
     }
 }

@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -26,11 +27,13 @@ public record Variables(Map<String, String> environment) {
             Map.of("OLLAMA_HOST", "api.host and api.port", "OLLAMA_ORIGINS", "api.origins");
 
     private static final Pattern OF_DOWNLOADS = Pattern.compile(
-            "HF_\\w+|HUGGING_?FACE_\\w+|TRANSFORMERS_OFFLINE|XDG_CACHE_HOME|OLLAMA_MODELS|LLAMA_CACHE|NETRC|SSL_CERT_(FILE|DIR)"
-                    + "|(CURL|REQUESTS)_CA_BUNDLE|(?i:(https?|all|no)_proxy)");
+            "HF_(HOME|ENDPOINT|TOKEN|TOKEN_PATH|(HUB|ASSETS)_CACHE|HUB_(OFFLINE|DISABLE_IMPLICIT_TOKEN|(ETAG|DOWNLOAD)_TIMEOUT))"
+                    + "|HUGGINGFACE_(HUB|ASSETS)_CACHE|HUGGING_FACE_HUB_TOKEN|TRANSFORMERS_OFFLINE|XDG_CACHE_HOME|OLLAMA_MODELS|LLAMA_CACHE"
+                    + "|NETRC|SSL_CERT_(FILE|DIR)|(CURL|REQUESTS)_CA_BUNDLE|(?i:(https?|all|no)_proxy)");
     private static final Pattern OTHERS = Pattern.compile(
             "SHOAL_(STORE|GGML|CUBLAS|NVRTC|OPENCL)|GGML_\\w+|OTEL_\\w+|(CUDA|HIP|ROCR)_VISIBLE_DEVICES|HSA_OVERRIDE_GFX_VERSION");
-    private static final Pattern SECRET = Pattern.compile(".*(_HUB|HF)_TOKEN|.*(_HEADERS|_KEY|_SECRET|_PASSWORD)");
+    private static final Pattern SECRET =
+            Pattern.compile("(?!HF_HUB_DISABLE).*(_TOKEN|_HEADERS|_KEY|_SECRET|_PASSWORD)");
 
     public static Variables ofProcess() {
         return new Variables(System.getenv());
@@ -117,6 +120,11 @@ public record Variables(Map<String, String> environment) {
     /** Those that change what a machine does, without the {@link #secrets}. */
     public SortedMap<String, String> forService() {
         return select(name -> matters(name) && !isSecret(name));
+    }
+
+    /** The names of all that change what a machine does. */
+    public Set<String> names() {
+        return select(this::matters).keySet();
     }
 
     /** The names of those that matter, and must not be written into a file that others can read. */

@@ -135,7 +135,8 @@ final class SetUpOnceIT {
     void chatAndGenerateFindTheRunningMachine() throws Exception {
         stayOnLoopback("kitchen");
         program.environment("OLLAMA_KV_CACHE_TYPE", "f16");
-        String page = api(run("kitchen", "up", Program.MODEL.toString(), "-d")).replace("/v1", "");
+        String page = api(run("kitchen", "up", Program.MODEL.toString(), "-d", "--set", "threads=1"))
+                .replace("/v1", "");
         program.environmentAsBefore();
         program.environment("XDG_CONFIG_HOME", directory.toString());
         List<String> wish = List.of("generate", "--prompt", "Once upon a time", "--tokens", "12", "--temperature", "0");
@@ -172,7 +173,8 @@ final class SetUpOnceIT {
                 "1");
         assertTrue(run("kitchen", "ps", "--json").matches("(?s).*\"expires_in\":7\\d{3}\\b.*"));
         assertTrue(run("kitchen", "config", "set", "memory", "1.5G").endsWith("shoal restart"));
-        assertTrue(run("kitchen", "restart").contains("Taken from Ollama's variables: OLLAMA_KV_CACHE_TYPE"));
+        assertTrue(run("kitchen", "restart").contains("The last start had OLLAMA_KV_CACHE_TYPE"));
+        assertTrue(run("kitchen", "config", "set", "threads", "2").contains("with --set=threads=1, which wins"));
     }
 
     @Test

@@ -50,14 +50,24 @@ class VariablesTest {
     @Test
     void aServiceGetsNoSecretAndNothingThatIsNotShoals() {
         var variables = new Variables(Map.of(
-                "HF_HOME", "/mnt/big",
-                "HF_TOKEN_PATH", "/mnt/token",
-                "https_proxy", "http://proxy:3128",
-                "HTTP_PROXY", "ann:secret@proxy:3128",
-                "HF_TOKEN", "hf_secret",
-                "OTEL_EXPORTER_OTLP_HEADERS", "Authorization=secret",
-                "OLLAMA_API_KEY", "secret",
-                "EDITOR", "vi"));
+                "HF_HOME",
+                "/mnt/big",
+                "HF_TOKEN_PATH",
+                "/mnt/token",
+                "https_proxy",
+                "http://proxy:3128",
+                "HTTP_PROXY",
+                "ann:secret@proxy:3128",
+                "HF_TOKEN",
+                "hf_secret",
+                "OTEL_EXPORTER_OTLP_HEADERS",
+                "Authorization=secret",
+                "OLLAMA_API_KEY",
+                "secret",
+                "HF_API_TOKEN",
+                "secret",
+                "EDITOR",
+                "vi"));
         assertEquals(
                 Set.of("HF_HOME", "HF_TOKEN_PATH", "https_proxy"),
                 variables.forService().keySet());

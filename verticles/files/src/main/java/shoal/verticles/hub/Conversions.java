@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.ModelConverter;
 import shoal.bridge.make.FileType;
@@ -188,17 +189,24 @@ final class Conversions {
             for (Path folder : folders) {
                 if (!spared.contains(folder)) {
                     own.delete(
-                            LibraryFolders.names(folder).stream()
-                                    .filter(name -> !name.equals(SOURCE_NOTE))
-                                    .map(folder::resolve)
+                            entries(folder).stream()
+                                    .filter(file -> !file.endsWith(SOURCE_NOTE))
                                     .toList(),
                             null,
                             Set.of());
-                    if (LibraryFolders.names(folder).isEmpty()) {
+                    if (entries(folder).stream().allMatch(file -> file.endsWith(SOURCE_NOTE))) {
+                        Files.deleteIfExists(folder.resolve(SOURCE_NOTE));
                         Files.delete(folder);
                     }
                 }
             }
+        }
+    }
+
+    /** Hidden ones too, such as what an interrupted conversion has left. */
+    private static List<Path> entries(Path folder) throws IOException {
+        try (Stream<Path> all = Files.list(folder)) {
+            return all.toList();
         }
     }
 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
@@ -73,20 +74,37 @@ public final class OwnDownloads {
 
     /** Notes a store that serves files of the cache, by its list of them, so that another store of this user leaves them alone. */
     public void addUser(Path list) {
-        try {
-            Files.writeString(
-                    Files.createDirectories(marks().resolve("stores")).resolve(Conversions.shortHash(list.toString())),
-                    list.toString());
-        } catch (IOException readOnly) { // Then nothing is deleted from it either.
+        for (Path register : registers()) {
+            try {
+                Files.writeString(
+                        Files.createDirectories(register).resolve(Conversions.shortHash(list.toString())),
+                        list.toString());
+            } catch (IOException readOnly) { // Then nothing is deleted from it either.
+            }
         }
+    }
+
+    /** People clear the hub's cache, and a conversion may be the only one there is. So the conversions have a register of their own. */
+    private List<Path> registers() {
+        var registers = new ArrayList<>(List.of(marks().resolve("stores")));
+        try {
+            if (Files.isDirectory(settings.conversionCache())) {
+                registers.add(settings.conversionCache().resolve(".stores"));
+            }
+        } catch (ProfileException noHome) { // There are no conversions.
+        }
+        return registers;
     }
 
     /** The files that the stores claim, with their sources. @param own the list of a store that is left out */
     private Set<Path> claimed(@Nullable Path own) throws IOException {
         var claimed = new HashSet<Path>();
-        Path stores = marks().resolve("stores");
-        for (String name : LibraryFolders.names(stores)) {
-            Path list = Path.of(LibraryFolders.text(stores.resolve(name)));
+        List<Path> lists = registers().stream()
+                .flatMap(register -> LibraryFolders.names(register).stream().map(register::resolve))
+                .map(note -> Path.of(LibraryFolders.text(note)))
+                .distinct()
+                .toList();
+        for (Path list : lists) {
             if (Files.isRegularFile(list) && !(own != null && Files.exists(own) && Files.isSameFile(list, own))) {
                 for (JsonNode claim : claims(list)) {
                     for (JsonNode path : claim.path("paths")) {

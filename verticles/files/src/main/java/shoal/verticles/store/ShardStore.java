@@ -7,7 +7,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -20,6 +19,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.InfoHash;
@@ -36,6 +37,8 @@ import shoal.verticles.disk.BusyFiles;
  * <p>This class is thread-safe. Every method blocks on disk, so never call one from an event loop.
  */
 public final class ShardStore implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ShardStore.class);
+
     /**
      * The interval at which a growing file is forced to disk. Newer data is rehashed after a crash, which is much
      * faster than downloading it.
@@ -115,6 +118,18 @@ public final class ShardStore implements AutoCloseable {
     /** Sets the quota for complete and partial files in bytes, or 0 for none. Files outside the store do not count. */
     public void limit(long bytes) {
         quotaBytes = bytes;
+    }
+
+    /**
+     * Versions before 0.3 marked nothing, and evicted any file of a store with a quota. This keeps such a cache working: at the first start
+     * after them, the files that lie in it count as written.
+     */
+    public synchronized void takeOverUnmarked() throws IOException {
+        for (StoreEntry entry : entries.values()) {
+            if (notes.hadNoMarks() && entry.map == null && isOurs(entry)) {
+                notes.markWritten(entry.path, entry.root());
+            }
+        }
     }
 
     /** Protects a file from eviction and deletion until each hold is {@link #release released}. */
@@ -566,7 +581,7 @@ public final class ShardStore implements AutoCloseable {
     synchronized StoredFile replace(Hash256 standIn, Metainfo metainfo, Path bytes) throws IOException {
         StoreEntry entry = entry(standIn);
         Path place = freePlace(entry);
-        forgetAllAt(place);
+        vacate(place);
         FileWriter.moveOrCopy(bytes, place);
         notes.markWritten(place, metainfo.piecesRoot());
         remove(standIn);
@@ -586,29 +601,30 @@ public final class ShardStore implements AutoCloseable {
     /** Chooses a file's destination: its own name, unless a file lies there that must stay. */
     private Path freePlace(StoreEntry entry) {
         Path place = shards.resolve(entry.metainfo.name());
+        // Nodes find such a file by its name, so a stale one must not keep that.
+        boolean needsName = entry.metainfo.name().matches("shard-\\d+\\.gguf")
+                && at(place).noneMatch(other -> notes.isNeeded(other.root()));
         boolean isFree = !Files.exists(place, LinkOption.NOFOLLOW_LINKS)
                 || at(place).anyMatch(other -> other == entry || notes.mayEvict(place, other.root()));
-        return isFree ? place : beside(place, entry.root());
-    }
-
-    private static Path beside(Path place, Hash256 piecesRoot) {
-        return place.resolveSibling(piecesRoot.toShortHex() + "-" + place.getFileName());
+        return isFree || needsName ? place : shards.resolve(entry.root().toShortHex() + "-" + place.getFileName());
     }
 
     private Stream<StoreEntry> at(Path place) {
         return entries.values().stream().filter(entry -> entry.path.equals(place));
     }
 
-    /** Frees a name for a file that must have it. A user's own file of that name is renamed. */
+    /** Frees a name for a file that must have it. A user's own file of that name is renamed, and is served no more. */
     private void vacate(Path place) throws IOException {
         boolean isUsers = Files.isRegularFile(place, LinkOption.NOFOLLOW_LINKS)
                 && at(place).noneMatch(other -> notes.isWritten(place, other.root()));
         forgetAllAt(place);
         if (isUsers) {
-            Files.move(
+            Path aside = place.resolveSibling(place.getFileName() + ".replaced-" + System.currentTimeMillis());
+            Files.move(place, aside);
+            LOG.warn(
+                    "{} was not written by Shoal, and is kept as {}. Delete it if you need it no more.",
                     place,
-                    beside(place, hash(place, Fingerprint.of(place)).piecesRoot()),
-                    StandardCopyOption.REPLACE_EXISTING);
+                    aside.getFileName());
         }
     }
 
@@ -785,6 +801,7 @@ public final class ShardStore implements AutoCloseable {
             if (entry.map == null && !entry.isUnchanged()) {
                 StoredFile view = entry.view();
                 forget(entry);
+                notes.unmarkIfGone(entry.path, entry.root());
                 removalListeners.forEach(listener -> listener.accept(view));
             }
         }

@@ -29,7 +29,9 @@ final class StoreNotes {
     private final Path uses;
     private final Path used;
     private final Path fetched;
+    private final Path marks;
     private final WrittenFiles written;
+    private final boolean hadNoMarks;
     private final Map<Hash256, List<String>> users = new HashMap<>();
     private final Map<Hash256, Long> touched = new HashMap<>();
 
@@ -38,12 +40,14 @@ final class StoreNotes {
         uses = root.resolve("uses");
         used = root.resolve("used");
         fetched = root.resolve("fetched");
-        written = new WrittenFiles(root.resolve("written"));
+        marks = root.resolve("written");
+        written = new WrittenFiles(marks);
+        hadNoMarks = !Files.exists(marks) && !Files.exists(fetched);
     }
 
     /** Creates the directories, and clears the uses that an earlier process left. */
     void open() throws IOException {
-        for (Path directory : List.of(pins, uses, used)) {
+        for (Path directory : List.of(pins, uses, used, marks)) {
             Files.createDirectories(directory);
         }
         try (Stream<Path> files = Files.list(uses)) {
@@ -83,6 +87,16 @@ final class StoreNotes {
                 }
             }
         }
+    }
+
+    /** Whether no version that marks files had opened this store before. */
+    boolean hadNoMarks() {
+        return hadNoMarks;
+    }
+
+    /** The same bytes may come back under the same name, as a user's own copy. */
+    void unmarkIfGone(Path file, Hash256 piecesRoot) throws IOException {
+        written.delete(candidate(file, piecesRoot, true));
     }
 
     boolean isWritten(Path file, Hash256 piecesRoot) {

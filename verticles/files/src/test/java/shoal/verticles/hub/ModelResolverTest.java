@@ -433,9 +433,14 @@ class ModelResolverTest {
                 JsonMapper.shared().writeValueAsString(List.of(Map.of("paths", List.of(kept.toString())))));
         new OwnDownloads(environment).addUser(list);
 
+        Files.move(directory.resolve("home/hub"), directory.resolve("cleared"));
+        Path interrupted = Files.createDirectory(kept.getParent().resolveSibling("original-2.0"));
+        Files.createFile(interrupted.resolve(".m.gguf.part"));
+
         folder(SmallCheckpoint.files(2));
         Path second = resolve(folder.toString());
         assertTrue(Files.exists(kept));
+        assertFalse(Files.exists(interrupted));
 
         Files.write(weights, Arrays.copyOf(Files.readAllBytes(weights), 5000));
         assertRefused(folder.toString(), "model-00002-of-00002.safetensors");

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
@@ -52,9 +53,10 @@ class UsersOwnFilesTest {
         assertArrayEquals(bytes(1), Files.readAllBytes(own));
     }
 
-    @Test
-    void itIsNotTakenForAFetchedFileOfAnotherName() throws IOException {
-        Files.delete(store.settle(fetch("b.gguf", 1)).path());
+    @ParameterizedTest
+    @ValueSource(strings = {"a.gguf", "b.gguf"})
+    void itIsNotTakenForAFetchedFileThatItsUserHasDeleted(String name) throws IOException {
+        Files.delete(store.settle(fetch(name, 1)).path());
         store.sweep();
         store.remove(copyIn(1));
         assertArrayEquals(bytes(1), Files.readAllBytes(own));
@@ -117,6 +119,20 @@ class UsersOwnFilesTest {
         store = ShardStore.open(root, BlockHasher.plain());
         store.remove(fetched);
         assertFalse(Files.exists(own));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aRolesCacheIsTakenOverOnlyFromAVersionWithoutMarks(boolean hadMarks) throws IOException {
+        Hash256 file = copyIn(1);
+        store.close();
+        if (!hadMarks) {
+            Files.delete(root.resolve("written"));
+        }
+        store = ShardStore.open(root, BlockHasher.plain());
+        store.takeOverUnmarked();
+        store.remove(file);
+        assertEquals(hadMarks, Files.exists(own));
     }
 
     private Hash256 copyIn(int seed) throws IOException {

@@ -17,6 +17,7 @@ public final class Amounts {
     private static final String NUMBER = "(\\d{1,3}(?:[,_]\\d{3})+|\\d{1,19}(?:[.,]\\d{1,9})?|\\.\\d{1,9}) ?";
 
     private static final Pattern SIZE = Pattern.compile(NUMBER + "(?:([kmgt])(i?b?)|b|bytes?)?(?:/s)?");
+    private static final Pattern BITS = Pattern.compile(NUMBER + "([kmgKMG])(?:(?i:bit(?:/s)?)|bps|(?<=[KMG])b/s)");
     private static final Pattern COUNT = Pattern.compile(NUMBER + "([km]?)");
     private static final Pattern PERCENT = Pattern.compile(NUMBER + "%");
     private static final Pattern TIME =
@@ -27,6 +28,11 @@ public final class Amounts {
 
     /** As in GNU's tools, {@code G} and {@code GiB} are powers of 1024, and {@code GB} is one of 1000. */
     public static @Nullable Long bytes(String typed) {
+        Matcher bits = BITS.matcher(typed.strip());
+        if (bits.matches()) {
+            return rounded(
+                    number(bits).multiply(power(1000, plain(bits.group(2)))).divide(BigDecimal.valueOf(Byte.SIZE)));
+        }
         Matcher size = SIZE.matcher(plain(typed));
         if (!size.matches()) {
             return null;
@@ -36,9 +42,11 @@ public final class Amounts {
                 : rounded(number(size).multiply(power(size.group(3).equals("b") ? 1000 : 1024, size.group(2))));
     }
 
-    /** @throws ProfileException unless it is a size above 0 */
+    /** @throws ProfileException unless it is a size above 0, or a share of this machine's memory */
     public static long bytes(String option, String typed) {
-        if (bytes(typed) instanceof Long bytes && bytes > 0) {
+        if ((typed.endsWith("%") ? share(typed, Profile.Compute::machineMemoryBytes) : bytes(typed))
+                        instanceof Long bytes
+                && bytes > 0) {
             return bytes;
         }
         throw new ProfileException(

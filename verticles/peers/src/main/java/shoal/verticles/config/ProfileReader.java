@@ -170,25 +170,25 @@ public final class ProfileReader {
     }
 
     private TypedValue typed(String key) {
-        return new TypedValue(
-                key,
-                ruleOf(key),
-                () -> Path.of(home.expand(tree.at("/store/directory").asString("."))));
+        return new TypedValue(key, ruleOf(key), () -> {
+            String store = home.expand(tree.at("/store/directory").asString("."));
+            return Path.of(storeIsLiteral ? store : defaultStore.locate(store));
+        });
     }
 
     public static boolean isSize(String key) {
         return key.toLowerCase(Locale.ROOT).contains("bytes");
     }
 
-    /** Says what was probably meant by a size that holds no model, such as 16. Empty for all other values. */
+    /** Says what was probably meant by a size that is of no use, such as 16. Empty for all other values. */
     public static String missingUnit(String key, JsonNode value) {
-        long bytes = value.canConvertToLong() ? value.asLong(0) : 0;
-        return (key.equals("compute.memoryBytes") || key.equals("store.quotaBytes"))
-                        && bytes > 0
-                        && bytes < LEAST_USEFUL_BYTES
-                ? key + " is " + bytes + " bytes, which hold no model. Add a unit, as in " + bytes
-                        + (bytes < 500 ? "G." : "M.")
-                : "";
+        long bytes = isSize(key) && value.canConvertToLong() ? value.asLong(0) : 0;
+        boolean isForModels = key.matches("compute\\.(memory|expert)Bytes|store\\.quotaBytes");
+        if (bytes <= 0 || bytes >= (isForModels ? LEAST_USEFUL_BYTES : 1000)) {
+            return "";
+        }
+        return key + " is " + bytes + " bytes" + (isForModels ? ", which hold no model" : "") + ". Add a unit, as in "
+                + bytes + (isForModels && bytes < 500 ? "G." : "M.");
     }
 
     public static boolean isPath(String key) {
@@ -288,7 +288,7 @@ public final class ProfileReader {
         }
         boolean isList = type != null && type.isString() && type.asString().equals("array");
         if (isList && !text.startsWith("[{") && !text.startsWith("[\"")) {
-            return JSON.valueToTree(text.isEmpty() ? List.of() : List.of(text.split(",")));
+            return JSON.valueToTree(text.matches("(?i)|off|none") ? List.of() : List.of(text.split(",")));
         }
         try {
             return text.isBlank() ? JSON.valueToTree(text) : JSON.readTree(text);
@@ -312,7 +312,7 @@ public final class ProfileReader {
             HOST_KEYS.forEach(this::refusePort);
         }
         PATH_KEYS.forEach((key, section) -> settled.withObjectProperty(section)
-                .set(key, expand(section + "." + key, tree.path(section).path(key))));
+                .set(key, expand(section + "." + key, settled.path(section).path(key))));
         return ProfileRecords.read(settled, Profile.class);
     }
 

@@ -34,7 +34,9 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
         } else if (key.equals("compute.device")) {
             meant = NODES.stringNode(devices(typed.strip()));
         } else if (isOf("string")) {
-            meant = isOf("null") && word.equals("off") ? NODES.nullNode() : null;
+            meant = isOf("null") && word.equals("off") ? nothing() : null;
+        } else if (isOf("array")) {
+            meant = word.equals("off") || word.equals("none") ? NODES.arrayNode() : null;
         } else if (word.equals("auto") || word.equals("default")) {
             meant = rule.get("default");
         } else if (isOf("boolean")) {
@@ -42,7 +44,9 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
         } else if (isOf("null") && (word.equals("off") || word.equals("none"))) {
             meant = NODES.nullNode();
         } else {
-            meant = isOf("integer") && amount(word) instanceof Long number ? NODES.numberNode(number) : null;
+            meant = isOf("integer") && amount(typed.strip(), word) instanceof Long number
+                    ? NODES.numberNode(number)
+                    : null;
         }
         return meant == null ? NODES.stringNode(typed) : meant;
     }
@@ -62,6 +66,17 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
                                 : key.endsWith("Seconds")
                                         ? "or a time such as 90s, 5m or 1h"
                                         : key.equals("compute.contextLength") ? "such as 32k" : "";
+    }
+
+    /** For some keys, null means that Shoal chooses. */
+    private JsonNode nothing() {
+        return switch (key) {
+            case "coordinator.mmproj", "compute.holdExperts" -> NODES.stringNode("none");
+            case "coordinator.draft" ->
+                throw new ProfileException(
+                        "coordinator.draft names a model. To draft nothing, set coordinator.drafting to off.");
+            default -> NODES.nullNode();
+        };
     }
 
     private boolean isOf(String type) {
@@ -93,7 +108,7 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
         };
     }
 
-    private @Nullable Long amount(String word) {
+    private @Nullable Long amount(String typed, String word) {
         if (key.toLowerCase(Locale.ROOT).endsWith("port")) { // There 0 means any port, and not none.
             return word.matches("\\d{1,5}") ? Long.valueOf(word) : null;
         }
@@ -106,11 +121,14 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
         }
         if (word.endsWith("%")) {
             Long share = whole() instanceof LongSupplier whole ? Amounts.share(word, whole) : null;
+            if (share != null && share == 0 && !key.endsWith(".percent")) {
+                return null; // There 0 leaves it to Shoal.
+            }
             // Whole mebibytes can be read, and typed again.
             return share != null && share > MIB && ProfileReader.isSize(key) ? Long.valueOf(share / MIB * MIB) : share;
         }
         if (ProfileReader.isSize(key)) {
-            return Amounts.bytes(word);
+            return Amounts.bytes(typed);
         }
         return key.endsWith("Seconds") ? Amounts.seconds(word) : Amounts.count(word);
     }

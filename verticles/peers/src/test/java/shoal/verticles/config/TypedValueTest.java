@@ -35,6 +35,11 @@ class TypedValueTest {
         upload.bytesPerSecond   | 2MB/s      | 2000000
         compute.contextLength   | 32k        | 32768
         compute.contextLength   | 32,768     | 32768
+        upload.bytesPerSecond   | 100Mb/s    | 12500000
+        upload.bytesPerSecond   | 1 Gbit/s   | 125000000
+        api.keyFile             | off        | null
+        relay.use               | none       | []
+        coordinator.mmproj      | off        | "none"
         audit.percent           | 50%        | 50
         api.keepAliveSeconds    | 1h30m      | 5400
         api.keepAliveSeconds    | 10 minutes | 600
@@ -86,6 +91,8 @@ class TypedValueTest {
     @CsvSource(delimiter = '|', textBlock = """
         compute.memoryBytes=3Q            | such as 512M, 3G, 8GB or 50%
         compute.memoryBytes=150%          | such as 512M
+        compute.memoryBytes=0%            | such as 512M
+        coordinator.draft=off             | coordinator.drafting
         compute.memoryBytes=-1G           | such as 512M
         compute.memoryBytes=99999999999T  | such as 512M
         compute.memoryBytes=              | such as 512M

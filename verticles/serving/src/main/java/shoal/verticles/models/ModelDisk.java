@@ -90,6 +90,9 @@ final class ModelDisk {
         links = Files.createDirectories(book.pulledLinks());
         downloads = Files.createDirectories(book.folder().resolve("downloads")).toRealPath();
         cache = new OwnDownloads(environment, downloads);
+        for (Claim claim : claims.all()) {
+            register(claim); // An earlier version has not, or the note was cleared away.
+        }
     }
 
     /** The folder for what is downloaded past the hub's cache. */
@@ -189,10 +192,9 @@ final class ModelDisk {
         if (caches == null && cache.isOwn(Path.of(paths.getFirst()))) {
             caches = cache.places();
         }
-        put(new Claim(whole.piecesRoot().toHex(), name, paths, caches));
-        if (caches != null) {
-            cache.addUser(claimsFile);
-        }
+        var claim = new Claim(whole.piecesRoot().toHex(), name, paths, caches);
+        put(claim);
+        register(claim);
         bus.tell(
                 Addresses.FILE_STORED,
                 new Local.FileStored(whole.piecesRoot(), whole.infoHash().hash(), whole.name(), whole.length()));
@@ -294,6 +296,13 @@ final class ModelDisk {
 
     static long bytes(Collection<Path> files) {
         return files.stream().mapToLong(file -> file.toFile().length()).sum();
+    }
+
+    /** Tells other stores and commands to look at this store's claims before they delete. */
+    private void register(Claim claim) throws IOException {
+        if (!claim.paths.isEmpty() && cacheOf(claim).isOwn(claim.files().getFirst())) {
+            cacheOf(claim).addUser(claimsFile);
+        }
     }
 
     private OwnDownloads cacheOf(Claim claim) {

@@ -47,9 +47,11 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.disk.WrittenFiles;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
+import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.StoreCatalog;
 import shoal.verticles.store.StoredFile;
 
@@ -294,6 +296,13 @@ class LayersLoadTest {
         int quota = bytes.length / 2;
         Path old = directory.resolve("node/shards/old.gguf");
         Peer.write(old, new byte[quota]);
+        new WrittenFiles(directory.resolve("node/written"))
+                .mark(
+                        old,
+                        new FileHasher(BlockHasher.plain())
+                                .hash(old)
+                                .piecesRoot()
+                                .toHex());
         Peer rendezvous = rendezvous(bytes);
         Peer node = node(List.of(rendezvous.endpoint.bound()), "store.quotaBytes=" + quota);
         Hash256 root = rendezvous.store.list().getFirst().piecesRoot();

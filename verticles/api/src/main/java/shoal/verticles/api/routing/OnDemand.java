@@ -37,6 +37,7 @@ public final class OnDemand {
     private final boolean isOn;
     private final Duration interval;
     private int keepAliveSeconds;
+    private boolean isSet;
     private final Map<Long, Waiter> waiting = new HashMap<>();
     private long requests;
 
@@ -57,7 +58,11 @@ public final class OnDemand {
      */
     public OnDemand(CommandBus bus, boolean isOn, Duration interval, int keepAliveSeconds) {
         this.keepAliveSeconds = keepAliveSeconds;
-        bus.listen(Addresses.KEEP_ALIVE, seconds -> this.keepAliveSeconds = seconds);
+        bus.listen(Addresses.KEEP_ALIVE, seconds -> {
+            this.keepAliveSeconds = seconds;
+            isSet = true;
+        });
+        isSet = keepAliveSeconds * 1000L != Demand.USUAL_KEEP_MILLIS;
         this.bus = bus;
         this.isOn = isOn;
         this.interval = interval;
@@ -110,10 +115,10 @@ public final class OnDemand {
         });
     }
 
-    /** The setting does not unload a model of {@code up}. At its default it leaves an earlier request's wish alone. */
+    /** The setting does not unload a model of {@code up}. While it was never changed, it leaves an earlier request's wish alone. */
     private long keepMillis(ObjectNode body, boolean isKept) {
         long asked = KeepAliveField.millis(body);
-        if (asked != Demand.UNSAID || isKept || keepAliveSeconds * 1000L == Demand.USUAL_KEEP_MILLIS) {
+        if (asked != Demand.UNSAID || isKept || !isSet) {
             return asked;
         }
         return keepAliveSeconds < 0 ? Demand.FOREVER : keepAliveSeconds * 1000L;

@@ -1,17 +1,22 @@
 package shoal.verticles.cli.swarm;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.gpu.GgmlProvider;
 import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.disk.AtomicFile;
@@ -21,10 +26,10 @@ import shoal.verticles.service.OwnProgram;
 import shoal.verticles.service.Restarts;
 import shoal.verticles.service.UserService;
 import shoal.verticles.swarm.Orders;
+import shoal.verticles.swarm.SettingNames;
 import shoal.verticles.swarm.Variables;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.MissingNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Runs a machine whose store is prepared without a terminal, and shows how its start goes. */
@@ -63,7 +68,8 @@ final class Background {
                 .createObjectNode()
                 .put("pid", ProcessHandle.current().pid());
         words.stream().skip(WORDS_BEFORE_OPTIONS).forEach(note.putArray("options")::add);
-        Variables.ofProcess().forService().forEach(note.putObject("variables")::put);
+        Variables.ofProcess().names().forEach(note.putArray("variables")::add);
+        note.put("directory", Path.of("").toAbsolutePath().toString());
         try {
             AtomicFile.write(store.resolve(START_NOTE), note.toString(), AtomicFile.Option.OWNER_ONLY);
         } catch (IOException full) {
@@ -87,15 +93,54 @@ final class Background {
         return JsonMapper.shared().readTree(Files.exists(file) ? Files.readString(file) : "{}");
     }
 
-    /** Ends the machine, and starts it as it was started, but with the variables that this shell has too. Returns whether it runs. */
+    /** Ends the machine, and starts it with the same options. A service keeps its variables, and a process gets this shell's. Returns whether it runs. */
     boolean restart() throws IOException, InterruptedException {
         List<String> options = options()
                 .orElseThrow(() -> new IOException(
                         "this Shoal was not started in the background by this version. End it with shoal down, and start it with: shoal "
                                 + machine.command() + " --background"));
+        boolean isService = isService(options);
+        var lost = new TreeSet<>(variables());
+        lost.removeAll(Variables.ofProcess().names());
+        if (!isService && !lost.isEmpty()) {
+            System.out.println(TerminalSize.now()
+                    .wrap("The last start had " + String.join(", ", lost)
+                            + ", which this shell lacks, and so does the new start."));
+        }
+        var directory = new File(startNote().path("directory").asString("")); // An option may have a relative path.
         DownCommand.end(machine);
         log.next();
-        return start(options, isService(options), startNote().path("variables"));
+        return start(options, isService, directory.isDirectory() ? directory : null);
+    }
+
+    private List<String> variables() throws IOException {
+        return startNote()
+                .path("variables")
+                .valueStream()
+                .map(JsonNode::asString)
+                .toList();
+    }
+
+    /** Says what would win over a saved setting again after {@link #restart}, with the remedy; else it is empty. */
+    String overriding(String key) throws IOException {
+        List<String> options = options().orElse(List.of());
+        boolean isService = options().isPresent() && isService(options);
+        for (String option : options) {
+            String set = SettingNames.key(option.replaceFirst("^--set=", "").replaceFirst("(?s)=.*", ""));
+            if (key.equals(MachineOptions.KEYS_OF_OPTIONS.getOrDefault(set, set))) {
+                return "Shoal was started with " + option + ", which wins. Start it without: "
+                        + (isService
+                                ? "shoal service install"
+                                : "shoal down, then shoal " + machine.command() + " --background");
+            }
+        }
+        for (Map.Entry<String, String> each : SettingNames.COMMON) {
+            String variable = SettingNames.variable(each.getKey());
+            if (isService && each.getValue().equals(key) && variables().contains(variable)) {
+                return "The service has " + variable + ", which wins. Unset it, and run: shoal service install";
+            }
+        }
+        return "";
     }
 
     private boolean isService(List<String> options) throws IOException {
@@ -104,18 +149,17 @@ final class Background {
 
     /** Starts the machine's service if it has one and there are no options, and else a process. Returns whether it runs. */
     boolean start(List<String> options) throws IOException, InterruptedException {
-        return start(options, options.isEmpty() && isService(options), MissingNode.getInstance());
+        return start(options, options.isEmpty() && isService(options), null);
     }
 
-    private boolean start(List<String> options, boolean asService, JsonNode earlierVariables)
+    private boolean start(List<String> options, boolean asService, @Nullable File directory)
             throws IOException, InterruptedException {
         System.out.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
         if (asService) {
             UserService.ofSystem().start();
             return awaitStart(() -> true);
         }
-        var builder = new ProcessBuilder(command(options));
-        earlierVariables.forEachEntry((name, value) -> builder.environment().putIfAbsent(name, value.asString()));
+        var builder = new ProcessBuilder(command(options)).directory(directory);
         builder.environment().put(Restarts.BY_COMMAND, "true");
         Process process = builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(

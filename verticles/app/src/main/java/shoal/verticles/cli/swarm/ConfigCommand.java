@@ -20,6 +20,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.member.Administration;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Amounts;
@@ -220,6 +221,10 @@ public final class ConfigCommand implements Callable<Integer> {
         if (!ProfileReader.missingUnit(key, value).isEmpty()) {
             throw new ProfileException(ProfileReader.missingUnit(key, value));
         }
+        if (typed.strip().matches("(?i)auto|default")
+                && value.toString().equals(defaults.value(key).toString())) {
+            return change(saved, key, null); // A saved port would be a chosen one, and no other would be tried.
+        }
         // A service starts in another directory.
         return change(saved, key, ProfileReader.isPath(key) ? absolute(value) : value);
     }
@@ -282,6 +287,11 @@ public final class ConfigCommand implements Callable<Integer> {
         String variable = variable(changed, key);
         System.out.println(
                 key + " is " + shown(key, now) + (variable.isEmpty() ? "." : ", as long as " + variable + " is set."));
+        String overriding = machine == null || signer != null ? "" : new Background(machine).overriding(key);
+        if (!overriding.isEmpty()) {
+            System.out.println(TerminalSize.now().wrap(overriding));
+            return CommandLine.ExitCode.OK;
+        }
         return stale == null ? CommandLine.ExitCode.OK : offerRestart(stale);
     }
 

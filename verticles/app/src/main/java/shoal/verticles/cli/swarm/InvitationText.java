@@ -50,9 +50,11 @@ final class InvitationText {
         System.out.println(text + "shoal join " + code);
     }
 
-    /** The invitation that {@code up} ends its start with. It never goes to the log, and neither does the page's proof. */
+    /** The invitation that {@code up} ends its start with. */
     static void printFirst(String code, Charter charter, String ownPage) {
-        System.out.println("page that can invite  " + ownPage);
+        if (TerminalSize.isTerminal()) { // The proof outlasts the invitation, so it stays out of captured output.
+            System.out.println("page that can invite  " + ownPage);
+        }
         print(
                 code,
                 "24 hours; shoal invite makes more, with a QR code",

@@ -69,6 +69,16 @@ final class MachineOptions {
             "--no-port-mapping",
             "--tracker");
 
+    /** Those of them that stand for a key. */
+    static final Map<String, String> KEYS_OF_OPTIONS = Map.of(
+            "--port", "api.port",
+            "--listen-addr", "quic.host",
+            "--advertise-addr", "quic.advertise",
+            "--hold-experts", "compute.holdExperts",
+            "--expert-bytes", "compute.expertBytes",
+            "--public", "torrent.public",
+            "--tracker", "tracker.enabled");
+
     private static final int API_PORTS_TRIED = 20;
 
     /** So long a service waits for the address that it is to listen on. */

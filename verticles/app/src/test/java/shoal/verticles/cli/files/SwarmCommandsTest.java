@@ -44,6 +44,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.Main;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.disk.WrittenFiles;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -644,6 +645,9 @@ class SwarmCommandsTest {
                     own.infoHash().toHex().substring(0, 8),
                     "--json");
             refused("is served by process", "rm", "--store", root.toString(), "model.gguf");
+            refused("Delete it there", "rm", "--store", root.toString(), "shard-0.gguf");
+            new WrittenFiles(root.resolve("written"))
+                    .mark(shard, own.piecesRoot().toHex());
             assertEquals(
                     100_000,
                     run("rm", "--store", root.toString(), "shard-0.gguf", "--json")
@@ -674,8 +678,12 @@ class SwarmCommandsTest {
         String said = out.toString(StandardCharsets.UTF_8);
         assertTrue(said.startsWith("layers.gguf") && said.contains("1 file, "), said);
         assertTrue(said.contains("shoal ls --store " + root.toRealPath() + System.lineSeparator()), said);
-        run("rm", "--store", directory.toString(), "layers.gguf", "--json");
-        assertFalse(Files.exists(joined));
+        assertEquals(
+                0,
+                run("rm", "--store", directory.toString(), "layers.gguf", "--json")
+                        .path("freed")
+                        .asInt());
+        assertTrue(Files.exists(joined), "what a user has copied in is only forgotten");
     }
 
     @Test
