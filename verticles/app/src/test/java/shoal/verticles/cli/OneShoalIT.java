@@ -68,6 +68,7 @@ final class OneShoalIT {
         assertTrue(run("ann", "plan", "model").contains("model.gguf"));
 
         run("ann", "cp", "model.gguf", "tutor");
+        refused("Did you mean tutor?", "ann", "run", "tutr", "Hi");
         refused("has no model tutor#2", "ann", "rm", "tutor#2");
         refused("Did you mean", "ann", "rm", "model");
         run("ann", "rm", "model.gguf:latest");

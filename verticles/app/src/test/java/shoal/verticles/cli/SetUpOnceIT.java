@@ -110,6 +110,7 @@ final class SetUpOnceIT {
         stayOnLoopback("attic");
         String joined = run("attic", "join", code, "--name", "attic", "--background");
         assertEquals("64", run("attic", "config", "get", "context"));
+        refused("Start this machine with: shoal join", "attic", "up", "-d");
         refused("Set it on kitchen", "attic", "config", "set", "context", "128");
         try (var api = new Streams(api(joined), 80)) {
             assertTrue(run("kitchen", "pause").startsWith("kitchen rests"));

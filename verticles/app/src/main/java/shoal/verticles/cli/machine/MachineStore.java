@@ -93,7 +93,8 @@ public record MachineStore(Path path, SwarmBook book) {
 
     public void requireRunning() throws IOException {
         if (!isRunning()) {
-            throw new IOException("Shoal does not run on this machine. Start it with: shoal " + command());
+            throw new IOException(
+                    "Shoal does not run on this machine. Start it with: shoal " + command() + " --background");
         }
     }
 

@@ -16,6 +16,7 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.service.OwnProgram;
 import tools.jackson.databind.JsonNode;
@@ -125,11 +126,28 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
                 .orElse(null);
         JsonNode entry = known != null && !(ModelResolver.isPath(typed) && typed.matches("(?is).*([/\\\\].*|\\.gguf)"))
                 ? known
-                : pull(typed, false);
+                : pullOrSuggest(typed);
         if (known == null && DraftOffer.of(entry, all(), store.words()) instanceof DraftOffer offer) {
             System.err.println(offer.text());
         }
         return entry.path("name").asString();
+    }
+
+    /** A bare name that cannot be pulled is most likely one of the swarm's, misspelt. */
+    private JsonNode pullOrSuggest(String typed) throws IOException, InterruptedException {
+        boolean mayBeMisspelt = !typed.contains("/")
+                && !ModelResolver.isPath(typed)
+                && Catalogue.find(typed) == null
+                && find(typed).isEmpty();
+        String suggestion = mayBeMisspelt ? Suggestion.of(typed, names()) : "";
+        try {
+            return pull(typed, false);
+        } catch (IOException failure) {
+            throw suggestion.isEmpty()
+                    ? failure
+                    : new IOException(
+                            String.valueOf(failure.getMessage()).replaceFirst("\\.?$", ".") + suggestion, failure);
+        }
     }
 
     /** Shows the progress, and returns the model's entry. @param json whether the progress goes to standard output, as Ollama's lines before that of success */

@@ -216,6 +216,11 @@ final class MachineOptions {
                 .orElse(null);
     }
 
+    /** The swarm that this machine has joined, unless it has an own one too, or the user has named a store. */
+    @Nullable MachineStore membershipAlone() throws IOException {
+        return store == null && MachineStore.find(null, MachineStore.OWNER).isEmpty() ? membership() : null;
+    }
+
     void useStore(Path folder) {
         store = folder;
     }

@@ -128,15 +128,15 @@ public final class UpCommand implements Callable<Integer> {
             new Successor(member).found();
             machineOptions.useStore(member.path());
         }
+        if (!successor && machineOptions.membershipAlone() instanceof MachineStore member) {
+            throw refusalOfMember(member.path(), member.book());
+        }
         MachineSettings chosen =
                 machineOptions.settings(MachineStore.OWNER, remembered()).withTracker(tracker);
         List<Endpoint> named = namedRelays(chosen);
         Optional<SwarmBook> before = SwarmBook.open(chosen.store());
         if (before.isPresent() && !before.get().isOwner()) {
-            throw new ProfileException(chosen.store() + " belongs to a member of \""
-                    + before.get().roster().charter().name()
-                    + "\", and a swarm has one owner. Leave that swarm first (shoal leave), or pass --store DIR."
-                    + " If its owner is lost for good, pass --successor.");
+            throw refusalOfMember(chosen.store(), before.get());
         }
         if (before.isEmpty() && new SwarmChange(chosen.store()).hasHistory()) {
             MachineOptions.enter(
@@ -189,6 +189,13 @@ public final class UpCommand implements Callable<Integer> {
                     machine.give(Orders.order("page")).path("own_page").asString(""));
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    private static ProfileException refusalOfMember(Path store, SwarmBook member) {
+        return new ProfileException(
+                store + " belongs to a member of \"" + member.roster().charter().name()
+                        + "\", and a swarm has one owner. Start this machine with: shoal join --background. For a swarm of its own,"
+                        + " leave that one first (shoal leave), or pass --store DIR. If its owner is lost for good, pass --successor.");
     }
 
     private void run(MachineSettings settings, SwarmBook book, SeedLinks seeds)
