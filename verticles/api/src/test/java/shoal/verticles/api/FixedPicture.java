@@ -15,7 +15,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
-/** The picture of a role whose coordinator is as a test says. */
+/** The picture of a role whose coordinator is as a test says. Its swarm is private. */
 final class FixedPicture {
     private FixedPicture() {}
 
@@ -38,7 +38,7 @@ final class FixedPicture {
                     true);
             return Future.succeededFuture(new SwarmPicture(
                     self,
-                    new Inventory(List.of(), true, false, models.get()),
+                    new Inventory(List.of(), true, true, models.get()),
                     Map.of(),
                     List.of(card),
                     false,

@@ -1,6 +1,7 @@
 package shoal.verticles.api;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -125,6 +126,10 @@ final class NamesTest {
     }
 
     private Reply ask(String host, String path, String body) {
+        return ask(host, path, body, "Accept");
+    }
+
+    private Reply ask(String host, String path, String body, String mark) {
         var options = new RequestOptions()
                 .setServer(SocketAddress.inetSocketAddress(port, "127.0.0.1"))
                 .setHost("127.0.0.1")
@@ -132,6 +137,7 @@ final class NamesTest {
                 .setURI(path)
                 .setMethod(body.isEmpty() ? HttpMethod.GET : HttpMethod.POST)
                 .putHeader("Host", host)
+                .putHeader(mark, "*/*")
                 .putHeader("Content-Type", "application/json");
         return http.request(options)
                 .compose(request -> request.send(body)
@@ -251,5 +257,13 @@ final class NamesTest {
         assertTrue(shown.endsWith("presence_penalty 1.5\ntemperature 1\ntop_k 3\ntop_p 0.95"), shown);
         ask("localhost", "/v1/completions", "{\"prompt\":\"a\"}");
         assertEquals(1.5f, started.sampling().penalties().presence());
+    }
+
+    @Test
+    void aPrivateSwarmsMemberIsNotShownTheSystemPrompt() {
+        assertEquals("Serve.", show("butler").body.path("system").asString());
+        Reply handedOn = ask("localhost", "/api/show", "{\"model\":\"butler\"}", "Shoal-Asks-Only");
+        assertEquals(200, handedOn.status);
+        assertFalse(handedOn.body.toString().contains("Serve."), handedOn.body::toString);
     }
 }
