@@ -40,6 +40,7 @@ import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.ModelNeeds;
 import shoal.verticles.cli.machine.SwarmCapacity;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -54,6 +55,8 @@ import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.launcher.JoinCheck;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.RouterCheck;
+import shoal.verticles.launcher.RunningNote;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.quic.NativeQuic;
 import shoal.verticles.service.UserService;
 import shoal.verticles.swarm.Capacity;
@@ -232,7 +235,7 @@ public final class DoctorCommand implements Callable<Integer> {
             var settings = KernelSettings.defaults();
             var choice = KernelChoice.of(settings);
             try (var opened = choice.provider().open(settings)) {
-                String found = choice.describe() + ", " + opened.name();
+                String found = choice.describe().replaceFirst("^kernels: ", "") + ", " + opened.name();
                 if (choice.faster().isEmpty()) {
                     ok("kernels", found);
                 } else {
@@ -410,11 +413,26 @@ public final class DoctorCommand implements Callable<Integer> {
         try (var socket = new DatagramSocket(new InetSocketAddress(quic.host(), quic.port()))) {
             ok(what, "free on " + quic.host() + (quic.port() == 0 ? ", as " + socket.getLocalPort() : ""));
         } catch (SocketException | IllegalArgumentException taken) {
+            if (isOwnPort(quic.port())) {
+                ok(what, "used by the Shoal that runs here");
+                return;
+            }
             not(
                     Verdict.NOTE,
                     what,
                     quic.host() + ": " + taken.getMessage(),
                     "Another Shoal may run here; choose another port with --port, or 0 for any free one.");
+        }
+    }
+
+    private boolean isOwnPort(int port) {
+        try {
+            return store.findIfAny().orElse(null) instanceof MachineStore machine
+                    && RunningNote.read(SwarmBook.files(machine.path()))
+                            .filter(note -> note.quic().port() == port)
+                            .isPresent();
+        } catch (IOException unreadable) {
+            return false;
         }
     }
 
