@@ -94,11 +94,10 @@ public record Report(
                 cards.put(file, card);
             }
         });
-        put(out, cards.entrySet(), each -> each.getValue().write(out.putText(each.getKey())));
-        put(
-                out,
-                cards.entrySet(),
-                each -> out.putText(each.getKey()).putVarint(each.getValue().gpuBytes()));
+        put(out, cards.entrySet(), each -> {
+            each.getValue().write(out.putText(each.getKey()));
+            out.putVarint(each.getValue().gpuBytes());
+        });
         return new Frame.Residency(out.asBuffer());
     }
 
@@ -151,12 +150,12 @@ public record Report(
         /** An older machine's report ends before what its coordinators say. */
         Report withWords(Report report) {
             Map<String, String> words = in.remaining() == 0 ? Map.of() : map(this::text, this::text);
-            Map<String, CoordinatorCard> cards =
-                    in.remaining() == 0 ? Map.of() : map(this::text, () -> CoordinatorCard.read(in));
-            if (in.remaining() > 0) {
-                map(this::text, () -> in.readVarint("bytes on GPUs", 0, Long.MAX_VALUE))
-                        .forEach((file, bytes) -> cards.computeIfPresent(file, (_, card) -> card.withGpuBytes(bytes)));
-            }
+            Map<String, CoordinatorCard> cards = in.remaining() == 0
+                    ? Map.of()
+                    : map(
+                            this::text,
+                            () -> CoordinatorCard.read(in)
+                                    .withGpuBytes(in.readVarint("bytes on GPUs", 0, Long.MAX_VALUE)));
             var runners = new HashMap<>(report.runners);
             runners.replaceAll((file, runner) -> runner.saying(words.getOrDefault(file, ""), cards.get(file)));
             return new Report(

@@ -157,7 +157,7 @@ class TransferCommandsTest {
         refused("Pass --from HOST:PORT.", "fetch", "shard-0.gguf");
         refused("is no address", "fetch", "shard-0.gguf", "--from", "nowhere");
         refused(
-                "--stall-seconds: torrent.stallSeconds is 0, allowed is a whole number 1..86400.",
+                "--stall-seconds: torrent.stallSeconds is 0, allowed is a whole number 1..86400, or a time",
                 "fetch",
                 "shard-0.gguf",
                 "--from",
