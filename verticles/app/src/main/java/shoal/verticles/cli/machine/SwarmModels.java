@@ -145,8 +145,7 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
         } catch (IOException failure) {
             throw suggestion.isEmpty()
                     ? failure
-                    : new IOException(
-                            String.valueOf(failure.getMessage()).replaceFirst("\\.?$", ".") + suggestion, failure);
+                    : new IOException(suggestion.strip() + " " + failure.getMessage(), failure);
         }
     }
 
