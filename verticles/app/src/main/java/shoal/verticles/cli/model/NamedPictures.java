@@ -19,20 +19,20 @@ final class NamedPictures {
     private NamedPictures() {}
 
     /** The files that exist, each once. A path may have spaces, so the longest one counts. */
-    static List<Path> in(String message) {
-        return ENDING.matcher(message)
+    static List<Path> in(String question) {
+        return ENDING.matcher(question)
                 .results()
                 .limit(MAX_NAMES)
                 .flatMap(ending -> IntStream.rangeClosed(
-                        Math.max(message.lastIndexOf('\n', ending.start()) + 1, ending.start() - MAX_LENGTH),
+                        Math.max(question.lastIndexOf('\n', ending.start()) + 1, ending.start() - MAX_LENGTH),
                         ending.start())
                         .filter(start -> start == 0
-                                || message.charAt(start - 1) == '\n'
-                                || BEFORE_PATH.indexOf(message.charAt(start - 1)) >= 0)
+                                || question.charAt(start - 1) == '\n'
+                                || BEFORE_PATH.indexOf(question.charAt(start - 1)) >= 0)
                         // What follows the scheme of an address would pass for a path, on Windows for one of another
                         // host.
-                        .filter(start -> !message.startsWith("//", start))
-                        .mapToObj(start -> ChatImages.find(message.substring(start, ending.end())))
+                        .filter(start -> !question.startsWith("//", start))
+                        .mapToObj(start -> ChatImages.find(question.substring(start, ending.end())))
                         .flatMap(Optional::stream)
                         .findFirst()
                         .stream())
@@ -42,9 +42,9 @@ final class NamedPictures {
     }
 
     /** The first word that can only be meant as a picture's path. */
-    static Optional<String> meantIn(String message) {
+    static Optional<String> meantIn(String question) {
         return Pattern.compile("(?<!\\S)(\\.{0,2}|~)/[^\\s/]\\S{0," + MAX_LENGTH + "}" + ENDING)
-                .matcher(message)
+                .matcher(question)
                 .results()
                 .map(MatchResult::group)
                 .findFirst();
