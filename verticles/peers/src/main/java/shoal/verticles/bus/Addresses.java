@@ -301,6 +301,15 @@ public final class Addresses {
     /** Another member asks what this machine can hold, and how fast it is; question and answer are JSON objects. */
     public static final Ask<String, String> CAPACITY = new Ask<>("local.capacity");
 
+    /**
+     * A machine with a page answers once its listeners agree with its people and its address. Ask with true after adding a person here:
+     * an administrator then makes the swarm's authority, if there is none.
+     */
+    public static final Ask<Boolean, Local.Entrance> ENTRANCE = new Ask<>("local.entrance");
+
+    /** Another member tells where it serves the page, and may ask for a certificate; the answer is a JSON object too. */
+    public static final Ask<Local.MemberOrder, String> ENTRANCE_ORDER = new Ask<>("local.entrance-order");
+
     /** The inference stage measures its bytes per second for the tensor type of this name. */
     public static final Ask<String, Long> PROBE_SPEED = new Ask<>("local.probe-speed");
 

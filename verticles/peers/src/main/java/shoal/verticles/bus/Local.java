@@ -1019,6 +1019,25 @@ public sealed interface Local {
         public record Rise(long least, long most) {}
     }
 
+    /**
+     * How people reach this machine's page.
+     *
+     * @param plain its origin in the local network, or on loopback
+     * @param whyLocal why that is on loopback, in sentences with the remedy; null if it is not
+     * @param secure the origin with HTTPS
+     * @param fingerprint of the authority that a device must install for it; null if none is needed
+     * @param trouble what does not work as it should, in sentences with the remedy
+     */
+    record Entrance(
+            String plain,
+            @Nullable String whyLocal,
+            @Nullable String secure,
+            @Nullable String fingerprint,
+            @Nullable String trouble) {}
+
+    /** The JSON of a {@code Frame.Order}, with the member that sent it. */
+    record MemberOrder(NodeId from, String json) {}
+
     /** One stage and its note. */
     record ProvenStage(
             NodeId node,
