@@ -148,6 +148,13 @@ class HouseTest {
         may("codec.dht", "codec.base", "codec.wire");
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
+        may("codec.people", "codec.base", "codec.member", "codec.serving");
+        for (String user : List.of("membership", "api.http", "api.page", "api.routing", "swarm", "cli.swarm")) {
+            may("verticles." + user, "codec.people");
+        }
+        for (String user : List.of("api", "api.http", "api.page", "api.routing")) {
+            may("verticles." + user, "verticles.membership");
+        }
         may("codec.residency", "codec.base", "codec.command", "codec.member", "codec.models", "codec.wire");
         may("codec.models", "codec.gguf", "codec.member");
         may("codec.serving.world", "codec.member", "codec.swarm");
@@ -176,7 +183,7 @@ class HouseTest {
         }
         List.of("codec.serving", "codec.serving.world")
                 .forEach(reader -> may(reader, "codec.models", "codec.residency"));
-        may("verticles.membership", "codec.gguf");
+        may("verticles.membership", "codec.gguf", "codec.command");
         may("verticles.cli", "verticles.cli.machine");
         may("verticles.api.ollama", "verticles.config");
         may("verticles.launcher", "verticles.coordinator.model");

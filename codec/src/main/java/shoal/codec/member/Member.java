@@ -45,7 +45,8 @@ public record Member(
                 : visible.substring(0, visible.offsetByCodePoints(0, length)).strip();
     }
 
-    static void requireName(String name) {
+    /** @throws IllegalArgumentException unless it is fit to print */
+    public static void requireName(String name) {
         Bounds.requireText("name", name, MAX_NAME_BYTES);
         if (name.isEmpty()
                 || name.codePoints()

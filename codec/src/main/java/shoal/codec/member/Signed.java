@@ -21,7 +21,8 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
         ROSTER,
         CLAIM,
         RECEIPT,
-        ACT;
+        ACT,
+        PEOPLE;
 
         byte[] before(ByteBuffer content) {
             return new ByteWriter()
@@ -58,7 +59,7 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
     }
 
     /** Returns the content's fields. @throws MalformedException unless that very key signed them for this purpose */
-    <T> T open(Purpose purpose, NodeId signer, Function<ByteCursor, T> fields) {
+    public <T> T open(Purpose purpose, NodeId signer, Function<ByteCursor, T> fields) {
         if (!isBy(signer, purpose)) {
             throw new MalformedException(
                     "the " + purpose.name().toLowerCase(Locale.ROOT) + " is not signed by " + signer.toShortHex());

@@ -54,7 +54,9 @@ public enum Feature {
     /** The sender's {@link Frame.Residency} has its coordinators' cards, so nobody needs to poll it for its models. */
     CARDS(null),
     /** The sender follows the acts of a swarm's administrators. */
-    ADMINISTRATORS(null);
+    ADMINISTRATORS(null),
+    /** The sender serves the swarm's people, and exchanges their lists on {@link StreamKind#MEMBERS}. */
+    PEOPLE(null);
 
     private final @Nullable StreamKind stream;
 

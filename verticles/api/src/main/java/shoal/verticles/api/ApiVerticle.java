@@ -24,6 +24,7 @@ import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Failures;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.KeepAlive;
+import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
@@ -33,7 +34,9 @@ import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.page.MemberRoutes;
 import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.api.page.PeerRoute;
+import shoal.verticles.api.page.PeopleRoutes;
 import shoal.verticles.api.page.SwarmFeed;
+import shoal.verticles.api.routing.Meter;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OnDemand;
 import shoal.verticles.api.routing.OwnCoordinator;
@@ -42,6 +45,7 @@ import shoal.verticles.api.routing.ProxyClient;
 import shoal.verticles.api.routing.ProxyServer;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
+import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.trace.Tracer;
 
@@ -60,6 +64,7 @@ public final class ApiVerticle extends VerticleBase {
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
     private boolean isMachine;
+    private @Nullable PeopleBook people;
 
     private int port;
 
@@ -103,6 +108,12 @@ public final class ApiVerticle extends VerticleBase {
         return this;
     }
 
+    /** Call it before the verticle is deployed. @param given null in a role's process */
+    public ApiVerticle serving(@Nullable PeopleBook given) {
+        people = given;
+        return this;
+    }
+
     @Override
     public Future<?> start() {
         var metrics = new ApiMetrics();
@@ -137,17 +148,26 @@ public final class ApiVerticle extends VerticleBase {
 
     private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
         var bodies = new JsonBodies(vertx);
-        var access = new Access(settings, key);
+        var access = new Access(settings);
+        var keys = new Keys(access, key, people);
+        if (people != null) {
+            people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
+        }
         var pictures = new Pictures(bus, inner, isMachine);
         var proxy = new ProxyClient(
                 endpoint, pictures, own, metrics, profile.cluster().name());
         var models = new ModelRouter(
-                bodies, pictures, proxy, own, new OnDemand(bus, isMachine, keepAlive, settings.keepAliveSeconds()));
+                bodies,
+                pictures,
+                proxy,
+                own,
+                new OnDemand(bus, isMachine, keepAlive, settings.keepAliveSeconds()),
+                new Meter(people));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin);
-        var rights = new RouteRights(access, settings);
+        var rights = new RouteRights(keys, settings);
         rights.guard(router);
         int guards = router.getRoutes().size();
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
@@ -173,6 +193,7 @@ public final class ApiVerticle extends VerticleBase {
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
         peerRoute.mount(router, pictures);
         new MemberRoutes(bus, bodies, rights, profile, isMachine).mount(router);
+        new PeopleRoutes(bus, bodies, keys, people).mount(router);
         mounted = router.getRoutes().subList(guards, router.getRoutes().size());
         mounted.stream()
                 .filter(route -> route.getPath() != null && route.isExactPath())

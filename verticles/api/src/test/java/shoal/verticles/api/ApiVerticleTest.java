@@ -43,6 +43,7 @@ import shoal.verticles.api.http.Access;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Failures;
+import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -157,7 +158,7 @@ final class ApiVerticleTest {
     void aRouteWithoutARowAnswersNobody() throws Exception {
         Profile.Api settings = new ProfileReader().read().api();
         Router router = Router.router(vertx);
-        new RouteRights(new Access(settings, null), settings).guard(router);
+        new RouteRights(new Keys(new Access(settings), null, null), settings).guard(router);
         router.get("/v1/shoal/forgotten").handler(RoutingContext::end);
         router.route().failureHandler(new Failures(ErrorForm.OPENAI, new ApiMetrics()));
         int port = await(vertx.createHttpServer().requestHandler(router).listen(0, "127.0.0.1"))

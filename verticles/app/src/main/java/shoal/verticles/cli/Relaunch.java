@@ -174,6 +174,7 @@ public final class Relaunch {
             "resume",
             "invite",
             "members",
+            "people",
             "remove",
             "leave",
             "completion",

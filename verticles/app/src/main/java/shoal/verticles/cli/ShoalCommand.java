@@ -51,6 +51,7 @@ import shoal.verticles.cli.swarm.JoinCommand;
 import shoal.verticles.cli.swarm.LeaveCommand;
 import shoal.verticles.cli.swarm.LogsCommand;
 import shoal.verticles.cli.swarm.MembersCommand;
+import shoal.verticles.cli.swarm.PeopleCommand;
 import shoal.verticles.cli.swarm.PlanCommand;
 import shoal.verticles.cli.swarm.RehearseMachineCommand;
 import shoal.verticles.cli.swarm.RehearseRolesCommand;
@@ -103,12 +104,13 @@ final class ShoalCommand implements Runnable {
                             entry("create", CreateCommand.class),
                             entry("rm", RmCommand.class))),
             new Group(
-                    "Machines of a swarm",
+                    "Machines and people",
                     List.of(
                             entry("invite", InviteCommand.class),
                             entry("members", MembersCommand.class),
                             entry("remove", RemoveCommand.class),
                             entry("admin", AdminCommand.class),
+                            entry("people", PeopleCommand.class),
                             entry("leave", LeaveCommand.class),
                             entry("plan", PlanCommand.class),
                             entry("doctor", DoctorCommand.class),

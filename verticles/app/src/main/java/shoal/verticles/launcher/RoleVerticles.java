@@ -30,6 +30,7 @@ import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.link.LinkVerticle;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.picture.PictureVerticle;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -158,11 +159,13 @@ record RoleVerticles(
     }
 
     /** The HTTP server of a coordinator, or of a machine that may ask; it starts last. */
-    @Nullable ApiVerticle api(OwnCoordinators own) {
+    @Nullable
+    ApiVerticle api(OwnCoordinators own) {
         return !parts.servesApi() || !profile.api().enabled()
                 ? null
                 : new ApiVerticle(quic, bus, profile, apiKey())
                         .withRoster(parts.isMachine())
+                        .serving(parts instanceof Parts.OfMachine(SwarmBook book) ? book.people() : null)
                         .inMachine(
                                 tracker == null ? null : tracker.addresses().getFirst(),
                                 () -> own.all().stream()

@@ -66,6 +66,7 @@ final class OrderDesk extends VerticleBase {
 
     private Future<ObjectNode> carryOut(JsonNode order) {
         ObjectNode answer = JsonMapper.shared().createObjectNode();
+        var people = new PeopleDesk(node.bus(), book.people());
         return switch (order.path("order").asString("")) {
             case "status" -> view.status();
             case "capacities" -> new CapacitySurvey(node, book).all(order.path("types"));
@@ -104,6 +105,10 @@ final class OrderDesk extends VerticleBase {
                         new Administrator(book)
                                 .dismiss(order.path("member").asString())
                                 .name()));
+            case "people" -> Future.succeededFuture(PeopleDesk.list(book.people()));
+            case "add-person" -> people.add(vertx, order);
+            case "set-person" -> vertx.executeBlocking(() -> people.set(order));
+            case "remove-person" -> vertx.executeBlocking(() -> people.remove(order));
             case "configure" ->
                 vertx.executeBlocking(() -> {
                     new Administrator(book)

@@ -21,6 +21,7 @@ import shoal.codec.residency.Runner;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The event bus's addresses. Those within the process carry the types of their messages, so a wrong pair does not compile. */
 public final class Addresses {
@@ -297,6 +298,9 @@ public final class Addresses {
 
     /** What the machine's user asks of {@code up} or {@code join}, and the answer; both are JSON objects. */
     public static final Ask<String, String> ORDER = new Ask<>("local.order");
+
+    /** A {@code ticket} of a person's link and the name of its {@code device} give a {@code key}, and the person's {@code name}. */
+    public static final Ask<ObjectNode, ObjectNode> REDEEM_LINK = new Ask<>("local.redeem-link");
 
     /** Another member asks what this machine can hold, and how fast it is; question and answer are JSON objects. */
     public static final Ask<String, String> CAPACITY = new Ask<>("local.capacity");

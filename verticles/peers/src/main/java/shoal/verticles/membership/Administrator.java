@@ -33,6 +33,12 @@ public final class Administrator {
     private final SwarmBook book;
 
     public Administrator(SwarmBook book) {
+        require(book);
+        this.book = book;
+    }
+
+    /** @throws IllegalStateException that names the administrators, unless this machine is one */
+    static void require(SwarmBook book) {
         if (!book.isAdministrator()) {
             String names = book.administration().administrators().stream()
                     .map(Member::name)
@@ -43,7 +49,6 @@ public final class Administrator {
                     + (names.isEmpty() ? ", and none is left." : ": run it on " + names + ". If that is lost for good:")
                     + " shoal up --successor");
         }
-        this.book = book;
     }
 
     /** Signs an invitation. The code is returned once and kept nowhere. @param mayCoordinate as in {@link Invitation} */

@@ -19,6 +19,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.CommandException;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.member.Member;
 import shoal.codec.member.NotAdmittedException;
@@ -74,6 +75,9 @@ public final class MembershipVerticle extends VerticleBase {
     private Right right = Right.GUEST;
     private Runnable stopListening = () -> {};
 
+    @SuppressWarnings("NullAway.Init")
+    private PeopleExchange people;
+
     public MembershipVerticle(Peers peers, CommandBus bus, SwarmBook book) {
         this.peers = peers;
         this.bus = bus;
@@ -82,6 +86,8 @@ public final class MembershipVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
+        people = new PeopleExchange(context, peers, book);
+        bus.answerLocally(Addresses.REDEEM_LINK, people::redeem);
         peers.onStream(StreamKind.MEMBERS, stream -> stream.onFrame(frame -> answer(stream, frame)));
         peers.onPeer(peer -> {
             if (peer.welcome() != null) {
@@ -126,8 +132,7 @@ public final class MembershipVerticle extends VerticleBase {
     @Override
     public Future<?> stop() {
         stopListening.run();
-
-        return Future.succeededFuture();
+        return people.stop();
     }
 
     private void introduce() {
@@ -229,7 +234,9 @@ public final class MembershipVerticle extends VerticleBase {
     }
 
     private Future<Void> exchange(PeerConnection peer) {
-        return peer.has(Feature.MEMBERS) ? exchange(peer, book.news()) : Future.succeededFuture();
+        return peer.has(Feature.MEMBERS)
+                ? exchange(peer, book.news()).onSuccess(_ -> people.exchange(peer))
+                : Future.succeededFuture();
     }
 
     private Future<Void> exchange(PeerConnection peer, Frame.RosterNews own) {
@@ -269,6 +276,10 @@ public final class MembershipVerticle extends VerticleBase {
                 book.consider(news, peer.id(), peer.right());
                 return book.news();
             }
+            case Frame.Order(String json)
+            when json.startsWith(PeopleExchange.ORDER) -> {
+                return people.answer(peer, json);
+            }
             case Frame.Redeem _ ->
                 throw new NotAdmittedException(
                         "the machine that made the invitation is no administrator any more. Ask for another.");
@@ -294,6 +305,7 @@ public final class MembershipVerticle extends VerticleBase {
     private static ErrorCode code(Throwable failure) {
         return switch (failure) {
             case PeerRefusedException refused -> refused.code();
+            case CommandException coded when !(coded instanceof CommandBus.LocalFailure) -> coded.code();
             case NotAdmittedException _ -> ErrorCode.NOT_ALLOWED;
             case MalformedException _ -> ErrorCode.MALFORMED;
             case ReplyException _ -> ErrorCode.NOT_READY;

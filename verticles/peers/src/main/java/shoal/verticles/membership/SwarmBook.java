@@ -32,6 +32,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * A machine's membership and the newest roster that it knows, shared by its verticles. Reading never blocks; what changes
@@ -46,6 +47,7 @@ public final class SwarmBook {
 
     private final SwarmClock clock;
     private final ModelBook models;
+    private final PeopleBook people;
     private final MemberVersions versions;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
@@ -68,6 +70,7 @@ public final class SwarmBook {
             throw new MalformedException("it belongs to another key than node/identity.pem beside it");
         }
         models = new ModelBook(this, store);
+        people = new PeopleBook(this, store);
     }
 
     /** The store of the machine's key and files. It has the name that it had when each role had one. */
@@ -155,6 +158,7 @@ public final class SwarmBook {
     }
 
     private static SwarmBook keep(Path store, SwarmFile file) throws IOException {
+        PeopleBook.delete(store); // They may be another swarm's.
         var book = new SwarmBook(store, file);
         file.write(store);
         return book;
@@ -259,10 +263,16 @@ public final class SwarmBook {
 
             @Override
             public List<Feature> features() {
-                return Stream.of(Feature.MODELS, Feature.CARDS, Feature.RESIDENCY, Feature.MACHINE, Feature.RENDEZVOUS)
+                return Stream.of(
+                                Feature.MODELS,
+                                Feature.CARDS,
+                                Feature.RESIDENCY,
+                                Feature.MACHINE,
+                                Feature.RENDEZVOUS,
+                                Feature.PEOPLE)
                         .filter(feature -> isMachine
                                 && switch (feature) {
-                                    case RESIDENCY -> right().includes(Right.ASK);
+                                    case RESIDENCY, PEOPLE -> right().includes(Right.ASK);
                                     case MACHINE -> right().includes(Right.COMPUTE);
                                     case RENDEZVOUS -> isOwner();
                                     default -> true;
@@ -395,6 +405,7 @@ public final class SwarmBook {
         boolean isNews = !next.equals(administration);
         administration = next;
         if (isNews) {
+            people.hear(MissingNode.getInstance());
             listeners.forEach(Runnable::run);
         }
     }
@@ -404,10 +415,15 @@ public final class SwarmBook {
         Files.deleteIfExists(SwarmFile.in(store));
         Files.deleteIfExists(ModelBook.file(store));
         ended = true;
+        PeopleBook.delete(store);
         listeners.forEach(Runnable::run);
     }
 
     public ModelBook models() {
         return models;
+    }
+
+    public PeopleBook people() {
+        return people;
     }
 }

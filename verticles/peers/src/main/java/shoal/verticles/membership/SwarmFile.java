@@ -99,11 +99,11 @@ record SwarmFile(NodeId owner, Signed membership, SwarmRecords records, Ledger l
         AtomicFile.write(in(store), json.toPrettyString() + "\n", AtomicFile.Option.DURABLE);
     }
 
-    private static Signed signed(JsonNode base64) {
+    static Signed signed(JsonNode base64) {
         return Signed.parse(ByteBuffer.wrap(Base64.getDecoder().decode(base64.asString(""))));
     }
 
-    private static String text(Signed signed) {
+    static String text(Signed signed) {
         return Base64.getEncoder().encodeToString(Frame.copy(signed.toBytes()));
     }
 }

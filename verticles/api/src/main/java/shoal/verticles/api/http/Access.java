@@ -4,38 +4,32 @@ import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
+import java.net.InetAddress;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Profile;
 
-/** Decides which requests are allowed: by the Host header, by a web page's origin, and by the key. */
+/** Decides which requests are allowed: by the Host header, and by a web page's origin. */
 public final class Access {
-    /** The scheme is case-insensitive (RFC 9110, section 11.1). */
-    private static final Pattern BEARER = Pattern.compile("(?i)bearer ++(.*)");
-
     private static final Pattern LOOPBACK = Pattern.compile("(?i)(.*\\.)?localhost|127(\\.\\d+){1,3}|\\[?::1]?");
 
     /** How a container reaches its host's loopback, under Docker and Podman. Nobody can register a name in {@code .internal}. */
     private static final Set<String> CONTAINER_HOSTS =
             Set.of("host.docker.internal", "gateway.docker.internal", "host.containers.internal");
 
+    private static final List<String> PROXY_HEADERS = List.of("Forwarded", "X-Forwarded-For", "X-Real-IP");
+
     private final boolean loopback;
     private final Set<String> hosts;
     private final Set<String> origins;
-    private final byte @Nullable [] key;
 
-    /** @param key null if any client may ask */
-    public Access(Profile.Api settings, @Nullable String key) {
+    public Access(Profile.Api settings) {
         loopback = settings.isLoopback();
         hosts = settings.allowedHosts();
         origins = settings.allowedOrigins();
-        this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);
     }
 
     /** Any web page can point its own host name at loopback (DNS rebinding), but it cannot choose the Host header. */
@@ -50,10 +44,17 @@ public final class Access {
         request.next();
     }
 
+    private static String plain(String host) {
+        return host.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
+    }
+
+    private static boolean isLoopback(String host) {
+        return LOOPBACK.matcher(host).matches() || CONTAINER_HOSTS.contains(host);
+    }
+
     boolean isOwn(String sent) {
-        String host = sent.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
-        return LOOPBACK.matcher(host).matches()
-                || CONTAINER_HOSTS.contains(host)
+        String host = plain(sent);
+        return isLoopback(host)
                 || hosts.stream()
                         .anyMatch(own -> own.startsWith("*") ? host.endsWith(own.substring(1)) : host.equals(own));
     }
@@ -85,14 +86,22 @@ public final class Access {
         }
     }
 
-    void requireKey(HttpServerRequest http) {
-        Matcher bearer = BEARER.matcher(Objects.requireNonNullElse(http.getHeader("Authorization"), ""));
-        if (key != null && !isKey(bearer.matches() ? bearer.group(1) : null) && !isKey(http.getHeader("X-Api-Key"))) {
-            throw ApiException.of(401, "invalid_api_key", "send the key of api.keyFile: Authorization: Bearer KEY");
+    /**
+     * Whether a program of this very machine asks. A proxy or a tunnel comes from here too, but by HTTPS, under another name, or with a
+     * header that names its client.
+     */
+    boolean isFromHere(HttpServerRequest http) {
+        var authority = http.authority();
+        String from = http.remoteAddress() == null ? null : http.remoteAddress().hostAddress();
+        if (authority == null
+                || from == null
+                || http.isSSL()
+                || PROXY_HEADERS.stream().anyMatch(http.headers()::contains)) {
+            return false;
         }
-    }
-
-    private boolean isKey(@Nullable String sent) {
-        return sent != null && MessageDigest.isEqual(key, sent.getBytes(StandardCharsets.UTF_8));
+        String host = plain(authority.host());
+        return InetAddress.ofLiteral(from).isLoopbackAddress()
+                ? isLoopback(host) || host.equals("0.0.0.0") || host.equals("[::]")
+                : !loopback && from.equals(http.localAddress().hostAddress()) && host.matches("[\\d.]+|\\[.*");
     }
 }

@@ -19,9 +19,9 @@ public final class RouteRights {
     public enum Caller {
         /** Needs no key. These routes tell nothing about people or their text. */
         ANYBODY,
-        /** Has the key if there is one, or is a member whose request was handed on. */
+        /** Has a key if one is needed, or is a member whose request was handed on. */
         CLIENT,
-        /** A client of this machine itself: a program or Shoal's own page, and neither a foreign page nor a member. */
+        /** A client of this machine itself: a program or Shoal's own page, and neither a foreign page nor a member. A person needs the right to manage. */
         MANAGER,
         /** Shows by {@link LocalProof} that it is the account that runs this machine. An address or the key proves no such thing. */
         OWN_USER
@@ -30,7 +30,7 @@ public final class RouteRights {
     /** A path that ends in {@code *} stands for all below it. */
     private static final Map<Caller, String> TABLE = new EnumMap<>(Map.of(
             Caller.ANYBODY,
-            "GET /, HEAD /, GET /page/*, GET /health, HEAD /health",
+            "GET /, HEAD /, GET /page/*, GET /health, HEAD /health, POST /v1/shoal/keys",
             Caller.CLIENT,
             """
             POST /v1/chat/completions, POST /v1/completions, POST /v1/responses, GET /v1/models, GET /v1/models/*,
@@ -41,19 +41,19 @@ public final class RouteRights {
             GET /v1/shoal/responses/:id, GET /v1/shoal/streams/:id, POST /v1/shoal/prefetch, POST /v1/shoal/gatekeeper,
             GET /v1/shoal/models, GET /v1/shoal/catalogue, GET /v1/shoal/nodes, GET /v1/shoal/loads, GET /v1/shoal/plan,
             POST /v1/shoal/proof, GET /v1/shoal/evidence/:node, GET /v1/shoal/events, GET /v1/shoal/peer,
-            GET /v1/shoal/members""",
+            GET /v1/shoal/members, GET /v1/shoal/me""",
             Caller.MANAGER,
             "POST /api/pull, POST /api/create, POST /api/copy, DELETE /api/delete",
             Caller.OWN_USER,
-            "POST /v1/shoal/invitations"));
+            "POST /v1/shoal/invitations, GET /v1/shoal/people, POST /v1/shoal/people, DELETE /v1/shoal/people/:name"));
 
     private static final String ALLOWED = "allowed";
 
-    private final Access access;
+    private final Keys keys;
     private final Profile.Api settings;
 
-    public RouteRights(Access access, Profile.Api settings) {
-        this.access = access;
+    public RouteRights(Keys keys, Profile.Api settings) {
+        this.keys = keys;
         this.settings = settings;
     }
 
@@ -75,24 +75,32 @@ public final class RouteRights {
         }
         router.route().handler(request -> {
             if (request.get(ALLOWED) == null) {
-                access.requireKey(request.request());
-                throw unknown(request.request());
+                keys.admit(request, () -> request.fail(unknown(request.request())));
+            } else {
+                request.next();
             }
-            request.next();
         });
     }
 
     private void admit(RoutingContext request, Caller caller) {
-        if (caller != Caller.ANYBODY) {
-            access.requireKey(request.request());
+        if (caller == Caller.ANYBODY) {
+            pass(request, caller);
+        } else {
+            keys.admit(request, () -> pass(request, caller));
         }
-        if (caller == Caller.MANAGER && !is(caller, request.request())) {
+    }
+
+    private void pass(RoutingContext request, Caller caller) {
+        if (caller == Caller.MANAGER) {
+            Keys.requireManaging(request);
+        }
+        if (caller == Caller.MANAGER && !is(caller, request)) {
             throw ApiException.of(
                     403,
                     "origin_not_allowed",
                     "no page of another origin may change the swarm's models; use Shoal's own page (under a name in api.hosts), or the terminal");
         }
-        if (caller == Caller.OWN_USER && !is(caller, request.request())) {
+        if (caller == Caller.OWN_USER && !is(caller, request)) {
             throw ApiException.of(
                     403,
                     "permission_error",
@@ -102,11 +110,15 @@ public final class RouteRights {
     }
 
     /** For a request that has passed {@link #guard}, whose answer depends on more rights than its route needs. */
-    public boolean is(Caller caller, HttpServerRequest http) {
+    public boolean is(Caller caller, RoutingContext request) {
+        HttpServerRequest http = request.request();
         return switch (caller) {
             case ANYBODY, CLIENT -> true;
-            case MANAGER -> SameOrigin.holds(http, settings);
-            case OWN_USER -> is(Caller.MANAGER, http) && LocalProof.isOfUserOrPage(http.getHeader(LocalProof.HEADER));
+            case MANAGER -> Keys.mayManage(request) && SameOrigin.holds(http, settings);
+            case OWN_USER ->
+                Keys.personOf(request) == null
+                        && is(Caller.MANAGER, request)
+                        && LocalProof.isOfUserOrPage(http.getHeader(LocalProof.HEADER));
         };
     }
 

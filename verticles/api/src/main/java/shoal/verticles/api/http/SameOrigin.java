@@ -29,7 +29,7 @@ public final class SameOrigin {
         // After DNS rebinding a foreign page has this origin, but not the key.
         return (api.keyFile() != null
                         || OWN_NAME.matcher(authority.host()).matches()
-                        || new Access(api, null).isOwn(authority.host()))
+                        || new Access(api).isOwn(authority.host()))
                 && (site != null
                         ? site.equals("same-origin")
                         : origin.replaceFirst("^https?://", "").equalsIgnoreCase(authority.toString()));

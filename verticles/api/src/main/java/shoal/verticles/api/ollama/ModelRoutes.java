@@ -40,7 +40,7 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
             throw ApiException.notFound(Modelfile.NO_FILES);
         });
         router.get("/v1/shoal/models")
-                .handler(request -> ask(Addresses.LIST_MODELS, rights.is(RouteRights.Caller.MANAGER, request.request()))
+                .handler(request -> ask(Addresses.LIST_MODELS, rights.is(RouteRights.Caller.MANAGER, request))
                         .onFailure(request::fail)
                         .onSuccess(json -> request.response()
                                 .putHeader("Content-Type", "application/json")

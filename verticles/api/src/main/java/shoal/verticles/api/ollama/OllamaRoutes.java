@@ -15,6 +15,7 @@ import shoal.verticles.api.generation.GapFields;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.KeepAliveField;
 import shoal.verticles.api.routing.ModelRouter;
@@ -65,7 +66,11 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
                             : !GapFields.hasSuffix(body)
                                     && (!isGiven(body.path("prompt"))
                                             || text(body, "", "prompt").isEmpty());
-                    return isEmpty && models.demand().isOn() && KeepAliveField.millis(body) == 0
+                    boolean unloads = isEmpty && models.demand().isOn() && KeepAliveField.millis(body) == 0;
+                    if (unloads) {
+                        Keys.requireManaging(request);
+                    }
+                    return unloads
                             ? models.pictures()
                                     .find(request, body.path("model").asString(""), _ -> false)
                                     .compose(model -> models.demand()

@@ -20,7 +20,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Lists a swarm's members, and makes invitations for its administrators. */
+/** Lists a swarm's members, and takes the orders of this machine's user: invitations, and the list of people. */
 public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights, Profile profile, boolean hasRoster) {
     private static final Duration VALID = Duration.ofHours(24);
 
@@ -30,6 +30,15 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
     public void mount(Router router) {
         router.get("/v1/shoal/members").handler(request -> answer(request, this::members));
         router.post("/v1/shoal/invitations").handler(request -> answer(request, this::invite));
+        router.get("/v1/shoal/people")
+                .handler(request -> answer(request, _ -> give(Replies.object().put("order", "people"))));
+        router.post("/v1/shoal/people").handler(request -> answer(request, this::addPerson));
+        router.delete("/v1/shoal/people/:name")
+                .handler(request -> answer(
+                        request,
+                        _ -> give(Replies.object()
+                                .put("order", "remove-person")
+                                .put("name", request.pathParam("name")))));
     }
 
     private void answer(RoutingContext request, Function<RoutingContext, Future<ObjectNode>> json) {
@@ -46,7 +55,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                         .put(
                                 "may_invite",
                                 json.path("may_invite").asBoolean()
-                                        && rights.is(RouteRights.Caller.OWN_USER, request.request())));
+                                        && rights.is(RouteRights.Caller.OWN_USER, request)));
     }
 
     private Future<ObjectNode> invite(RoutingContext request) {
@@ -61,7 +70,22 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                     return bodies.read(request);
                 })
                 .compose(body -> give(invitation(Fields.text(body, "", "role"))))
-                .map(this::withQrCode);
+                // QR has a denser mode for capitals, and join takes either case.
+                .map(made -> withQrCode(made, made.path("code").asString().toUpperCase(Locale.ROOT))
+                        .put("local_only", profile.quic().isLoopback()));
+    }
+
+    private Future<ObjectNode> addPerson(RoutingContext request) {
+        return bodies.read(request)
+                .compose(body -> give(Replies.object()
+                        .put("order", "add-person")
+                        .put("name", Fields.text(body, "", "name"))
+                        .put(
+                                "may_manage",
+                                Fields.isGiven(body.path("may_manage"))
+                                        ? Boolean.valueOf(Fields.flag(body, "may_manage"))
+                                        : null)))
+                .map(made -> withQrCode(made, made.path("link").asString()));
     }
 
     private static ObjectNode invitation(String role) {
@@ -76,10 +100,9 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                 .put("uses", 1);
     }
 
-    /** QR has a denser mode for capitals, and {@code join} takes either case. */
-    private ObjectNode withQrCode(ObjectNode invitation) {
-        QrCode code = QrCode.encodeText(invitation.path("code").asString().toUpperCase(Locale.ROOT), QrCode.Ecc.LOW);
-        ArrayNode rows = invitation.putArray("qr");
+    private static ObjectNode withQrCode(ObjectNode made, String text) {
+        QrCode code = QrCode.encodeText(text, QrCode.Ecc.LOW);
+        ArrayNode rows = made.putArray("qr");
         for (int y = -QUIET_ZONE; y < code.size + QUIET_ZONE; y++) {
             var row = new StringBuilder();
             for (int x = -QUIET_ZONE; x < code.size + QUIET_ZONE; x++) {
@@ -87,7 +110,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
             }
             rows.add(row.toString());
         }
-        return invitation.put("local_only", profile.quic().isLoopback());
+        return made;
     }
 
     private Future<ObjectNode> give(ObjectNode order) {

@@ -36,6 +36,7 @@ public final class ModelRouter {
     private final ProxyClient proxy;
     private final OwnCoordinator own;
     private final OnDemand demand;
+    private final Meter meter;
 
     /** Answers a request for a model. A failure, thrown or returned, is sent to the client. */
     @FunctionalInterface
@@ -43,7 +44,9 @@ public final class ModelRouter {
         Future<?> answer(RoutingContext request, ObjectNode body, ModelCard model);
     }
 
-    public ModelRouter(JsonBodies bodies, Pictures pictures, ProxyClient proxy, OwnCoordinator own, OnDemand demand) {
+    public ModelRouter(
+            JsonBodies bodies, Pictures pictures, ProxyClient proxy, OwnCoordinator own, OnDemand demand, Meter meter) {
+        this.meter = meter;
         this.bodies = bodies;
         this.pictures = pictures;
         this.proxy = proxy;
@@ -106,7 +109,13 @@ public final class ModelRouter {
             Local.Job job,
             Consumer<Local> client,
             Consumer<String> awaited) {
-        var answer = new OwnedAnswer(proxy, own, model, job, client, why -> awaited.accept(pictures.spell(why)));
+        Meter.Tab tab = meter.open(
+                request != null
+                        ? pictures.user(request)
+                        : job instanceof Local.StartGeneration text
+                                ? text.client().user()
+                                : "");
+        var answer = new OwnedAnswer(proxy, own, model, job, tab, client, why -> awaited.accept(pictures.spell(why)));
         answer.begin(request == null ? proxy.own() : request.get(FIRST, proxy.own()));
         return answer;
     }
@@ -114,6 +123,9 @@ public final class ModelRouter {
     /** The model stays loaded until the response is over. Another machine sees to that for what it hands on. */
     private Future<Boolean> answer(
             RoutingContext request, ObjectNode body, Route route, Predicate<String> meansDefault, boolean isJob) {
+        if (isJob) {
+            meter.requireTokens(request);
+        }
         return pictures.find(request, body.path("model").asString(""), meansDefault)
                 .compose(model -> {
                     boolean loads = demand.isOn()

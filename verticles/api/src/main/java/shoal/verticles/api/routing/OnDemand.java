@@ -18,6 +18,7 @@ import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.KeepAlive;
+import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -76,7 +77,8 @@ public final class OnDemand {
     /** Completes with the replica to ask, if there is a choice; never, if the client leaves before. */
     Future<Optional<NodeId>> acquire(
             RoutingContext request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
-        var wish = new ResidencyInput.Acquire(++requests, model.file(), keepMillis(body, isKept), conversation(body));
+        var wish = new ResidencyInput.Acquire(
+                ++requests, model.file(), keepMillis(request, body, isKept), conversation(body));
         var waiter = new Waiter(spell);
         if (request.response().closed()) {
             return waiter.admitted.future();
@@ -116,8 +118,8 @@ public final class OnDemand {
     }
 
     /** The setting does not unload a model of {@code up}. While it was never changed, it leaves an earlier request's wish alone. */
-    private long keepMillis(ObjectNode body, boolean isKept) {
-        long asked = KeepAliveField.millis(body);
+    private long keepMillis(RoutingContext request, ObjectNode body, boolean isKept) {
+        long asked = Keys.mayManage(request) ? KeepAliveField.millis(body) : Demand.UNSAID;
         if (asked != Demand.UNSAID || isKept || !isSet) {
             return asked;
         }

@@ -25,6 +25,7 @@ public final class OwnedAnswer {
     private final OwnCoordinator own;
     private final ModelCard model;
     private final Local.Job job;
+    private final Meter.Tab tab;
     private final Consumer<Local> client;
     private final Consumer<String> awaited;
     private final AnswerClock clock = new AnswerClock(System.nanoTime());
@@ -43,6 +44,7 @@ public final class OwnedAnswer {
             OwnCoordinator own,
             ModelCard model,
             Local.Job job,
+            Meter.Tab tab,
             Consumer<Local> client,
             Consumer<String> awaited) {
         this.awaited = awaited;
@@ -50,7 +52,8 @@ public final class OwnedAnswer {
         this.own = own;
         this.model = model;
         this.job = job;
-        this.client = client;
+        this.tab = tab;
+        this.client = ((Consumer<Local>) tab::hear).andThen(client);
         driver = new MachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
             cancel();
             client.accept(new Local.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
@@ -72,6 +75,7 @@ public final class OwnedAnswer {
 
     public void cancel() {
         cancelled = true;
+        tab.close();
         driver.stop();
         if (attempt != null) {
             attempt.stop();

@@ -12,6 +12,7 @@ import shoal.codec.command.CommandException;
 import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
+import shoal.codec.people.Person;
 import shoal.codec.residency.Inventory;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.Routing;
@@ -19,6 +20,7 @@ import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Keys;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.Catalogue;
@@ -132,10 +134,13 @@ public final class Pictures {
         return door.user(request.request()) != null;
     }
 
-    /** Names the client for the fair queue, by the address that its request comes from. */
+    /** Names the client for queues and caches: a person, or else the address that its request comes from. */
     public String user(RoutingContext request) {
         if (door.user(request.request()) instanceof String elsewhere) {
             return elsewhere;
+        }
+        if (Keys.personOf(request) instanceof Person person) {
+            return person.user();
         }
         return request.request().remoteAddress() == null
                 ? ""

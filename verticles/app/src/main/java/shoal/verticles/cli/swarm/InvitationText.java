@@ -153,7 +153,7 @@ final class InvitationText {
                         .toList());
     }
 
-    private static String span(Duration time) {
+    static String span(Duration time) {
         return time.toHours() >= 48
                 ? time.toDays() + " d"
                 : time.toMinutes() >= 120 ? time.toHours() + " h" : time.toMinutes() + " min";

@@ -6,6 +6,7 @@ import java.util.Map;
 import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelList;
+import shoal.codec.people.People;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
@@ -47,7 +48,8 @@ record Successor(MachineStore member) {
                 member.path(),
                 new ModelList(listed.stream().map(ModelEntry::inherited).toList()));
         new SwarmChange(member.path()).carryOver(old.machine());
-        SwarmBook.found(
+        People people = old.people().all();
+        SwarmBook founded = SwarmBook.found(
                 member.path(),
                 new Charter(
                         charter.name(),
@@ -58,6 +60,7 @@ record Successor(MachineStore member) {
                         List.of(),
                         0),
                 old.name());
+        founded.people().change(_ -> people);
         say("This machine now owns the successor of \"" + charter.name() + "\""
                 + (charter.isPrivate() ? ", which is private too" : "")
                 + ". The other members follow with the invitation below, and keep their files.");

@@ -1,0 +1,93 @@
+package shoal.codec.people;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Signed;
+import shoal.codec.member.Signer;
+
+/**
+ * The signed lists of people that one machine holds. Each administrator signs all that it knows, so the people outlast the removal of
+ * the one that added them, while that one's later lists count for nothing.
+ */
+public final class PeopleLists {
+    /** One key signs lists that do not cover each other only after a backup was restored, and unites them when it hears of it. */
+    private static final int MAX_OF_ONE_AUTHOR = 2;
+
+    private record Entry(Signed signed, NodeId author, People people) {}
+
+    private final long swarm;
+    private final List<Entry> entries;
+    private final People people;
+
+    /** @param swarm the serial of the owner's membership, since one key may found several swarms */
+    public PeopleLists(long swarm) {
+        this(swarm, List.of());
+    }
+
+    private PeopleLists(long swarm, List<Entry> entries) {
+        this.swarm = swarm;
+        this.entries = entries;
+        people = entries.stream().map(Entry::people).reduce(People.NONE, People::join);
+    }
+
+    public People people() {
+        return people;
+    }
+
+    public List<Signed> signed() {
+        return entries.stream().map(Entry::signed).toList();
+    }
+
+    /**
+     * Keeps the newest lists of these administrators, of the own and the told ones. Returns this very object if that changes nothing.
+     *
+     * @throws MalformedException if a list in an administrator's name is forged or damaged
+     */
+    public PeopleLists merge(List<Signed> told, Collection<NodeId> administrators) {
+        var kept = new ArrayList<>(entries);
+        kept.removeIf(entry -> !administrators.contains(entry.author));
+        for (Signed list : told) {
+            if (administrators.contains(list.signer()) && kept.stream().noneMatch(own -> own.signed.equals(list))) {
+                open(list).ifPresent(entry -> add(kept, entry));
+            }
+        }
+        return kept.equals(entries) ? this : new PeopleLists(swarm, List.copyOf(kept));
+    }
+
+    /** Adds these people, and signs all. Returns this very object if that key has signed as much already. */
+    public PeopleLists signing(People more, Signer key) {
+        People all = people.join(more);
+        NodeId author = NodeId.ofPublicKey(key.publicKey());
+        if (all.equals(People.NONE)
+                || entries.stream().anyMatch(own -> own.author.equals(author) && own.people.equals(all))) {
+            return this;
+        }
+        var content = new ByteWriter().putLong(swarm);
+        all.write(content);
+        var kept = new ArrayList<>(entries);
+        add(kept, new Entry(Signed.of(Signed.Purpose.PEOPLE, content, key), author, all));
+        return new PeopleLists(swarm, List.copyOf(kept));
+    }
+
+    private static void add(List<Entry> kept, Entry next) {
+        if (kept.stream().noneMatch(own -> own.author.equals(next.author) && own.people.covers(next.people))) {
+            kept.removeIf(own -> own.author.equals(next.author) && next.people.covers(own.people));
+            if (kept.stream().filter(own -> own.author.equals(next.author)).count() < MAX_OF_ONE_AUTHOR) {
+                kept.add(next);
+            }
+        }
+    }
+
+    private Optional<Entry> open(Signed list) {
+        return list.open(
+                Signed.Purpose.PEOPLE,
+                list.signer(),
+                in -> in.readLong("swarm") == swarm
+                        ? Optional.of(new Entry(list, list.signer(), People.read(in)))
+                        : Optional.empty());
+    }
+}

@@ -1,0 +1,5 @@
+/** The people whom a swarm serves: their keys, their rights and their use of it. docs/operate/MEMBERSHIP.md has the formats. */
+@NullMarked
+package shoal.codec.people;
+
+import org.jspecify.annotations.NullMarked;

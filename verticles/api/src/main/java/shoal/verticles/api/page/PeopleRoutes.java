@@ -1,0 +1,76 @@
+package shoal.verticles.api.page;
+
+import io.vertx.core.Future;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
+import shoal.codec.command.CommandException;
+import shoal.codec.member.Member;
+import shoal.codec.people.Person;
+import shoal.codec.wire.ErrorCode;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Keys;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleKeys;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Turns a person's link into a key, and tells a client who it is. @param people null in a role's process */
+public record PeopleRoutes(
+        CommandBus bus,
+        JsonBodies bodies,
+        Keys keys,
+        @Nullable PeopleBook people) {
+    public void mount(Router router) {
+        router.post("/v1/shoal/keys")
+                .handler(request -> bodies.read(request)
+                        .compose(body -> redeem(request, body))
+                        .onFailure(request::fail));
+        router.get("/v1/shoal/me").handler(this::me);
+    }
+
+    /** No stranger's ticket gets further than this machine. */
+    private Future<?> redeem(RoutingContext request, ObjectNode body) {
+        String ticket = Fields.text(body, "", "ticket").strip().toLowerCase(Locale.ROOT);
+        if (people == null
+                || people.all().withTicket(ticket, people.nowSeconds()).isEmpty()) {
+            keys.slowly(request, ticket, () -> request.fail(refusal(PeopleKeys.invalidLink())));
+            return Future.succeededFuture();
+        }
+        String device = Bounds.abridge(body.path("device").asString(""), Member.MAX_NAME_BYTES);
+        return bus.ask(
+                        Addresses.REDEEM_LINK,
+                        Replies.object().put("ticket", ticket).put("device", device))
+                .recover(failure -> Future.failedFuture(refusal(failure)))
+                .onSuccess(given -> write(request, given));
+    }
+
+    private static ApiException refusal(Throwable failure) {
+        String why = String.valueOf(failure.getMessage());
+        return CommandException.codeOf(failure) == ErrorCode.NOT_ALLOWED
+                ? ApiException.of(403, "link_invalid", why)
+                : ApiException.notReady(why);
+    }
+
+    private void me(RoutingContext request) {
+        Person person = Keys.personOf(request);
+        write(
+                request,
+                Replies.object()
+                        .put("name", person == null ? null : person.name())
+                        .put("may_manage", Keys.mayManage(request))
+                        .put("daily_tokens", person == null ? 0 : person.dailyTokens())
+                        .put("tokens_today", person == null || people == null ? 0 : people.tokensToday(person)));
+    }
+
+    private static void write(RoutingContext request, ObjectNode json) {
+        request.response().putHeader("Cache-Control", "no-store");
+        Replies.write(request, 200, json);
+    }
+}

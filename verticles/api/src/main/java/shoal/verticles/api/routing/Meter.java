@@ -1,0 +1,78 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.ext.web.RoutingContext;
+import java.util.Locale;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.people.Person;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Keys;
+import shoal.verticles.bus.Local;
+import shoal.verticles.membership.PeopleBook;
+
+/** Counts the tokens of people's jobs, and refuses a person whose day's tokens are used up. One event loop. */
+public final class Meter {
+    private final @Nullable PeopleBook people;
+
+    /** @param people null in a role's process */
+    public Meter(@Nullable PeopleBook people) {
+        this.people = people;
+    }
+
+    /** @throws ApiException if the request is of such a person. An answer that has begun is never cut off */
+    void requireTokens(RoutingContext request) {
+        if (people != null
+                && Keys.personOf(request) instanceof Person person
+                && person.dailyTokens() > 0
+                && people.tokensToday(person) >= person.dailyTokens()) {
+            request.response().putHeader("X-Should-Retry", "false"); // OpenAI's and Anthropic's clients obey it.
+            throw ApiException.of(
+                    429,
+                    "insufficient_quota",
+                    String.format(
+                            Locale.ROOT,
+                            "you have used your %,d tokens for today. More come at midnight",
+                            person.dailyTokens()));
+        }
+    }
+
+    /** @param user as {@link Pictures#user} */
+    Tab open(String user) {
+        return new Tab(Person.idOf(user));
+    }
+
+    /** One job's tokens. A prompt is counted at the end, when it is known how much of it came from the cache. */
+    final class Tab {
+        private final OptionalLong person;
+        private int promptTokens;
+
+        private Tab(OptionalLong person) {
+            this.person = person;
+        }
+
+        void hear(Local news) {
+            switch (news) {
+                case Local.GenerationAccepted accepted -> promptTokens = accepted.promptTokens();
+                case Local.GenerationNews.Piece _ -> count(1);
+                case Local.Embedded vectors -> count(vectors.tokens());
+                case Local.GenerationNews.Ended ended -> {
+                    promptTokens -= ended.cachedTokens();
+                    close();
+                }
+                case Local.GenerationNews.Broken _ -> promptTokens = 0; // The swarm has failed, not the person.
+                default -> {}
+            }
+        }
+
+        void close() {
+            count(promptTokens);
+            promptTokens = 0;
+        }
+
+        private void count(long tokens) {
+            if (people != null && person.isPresent() && tokens > 0) {
+                people.count(person.getAsLong(), tokens);
+            }
+        }
+    }
+}
