@@ -73,6 +73,7 @@
     <netty.version>4.2.20.Final</netty.version>
     <openai-java.version>4.111.0</openai-java.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>
+    <pdfbox.version>3.0.8</pdfbox.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
     <qrcodegen.version>1.8.0</qrcodegen.version>
@@ -331,6 +332,11 @@
         <groupId>org.jmdns</groupId>
         <artifactId>jmdns</artifactId>
         <version>${jmdns.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.pdfbox</groupId>
+        <artifactId>pdfbox</artifactId>
+        <version>${pdfbox.version}</version>
       </dependency>
       <dependency>
         <groupId>io.nayuki</groupId>

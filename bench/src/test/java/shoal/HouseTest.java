@@ -641,6 +641,9 @@ class HouseTest {
         may("verticles.api.embeddings", "verticles.api.http", "verticles.api.routing", "verticles.bus");
         may("verticles.api.embeddings", "bridge.model", "codec.wire");
         may("verticles.api", "verticles.api.embeddings");
+        may("verticles.pdf");
+        may("verticles.api.generation", "verticles.pdf", "verticles.driver");
+        may("verticles.api.http", "verticles.driver");
 
         may("verticles.trace", "verticles.config", "codec.base", "codec.wire");
         for (String traced : List.of("api", "api.http", "api.embeddings", "api.generation", "coordinator")) {
@@ -880,6 +883,7 @@ class HouseTest {
                 alone("picocli", under("picocli"), "verticles.cli", "bench"),
                 alone("image decoding", under("javax.imageio").or(under("java.awt")), "verticles.image"),
                 alone("webrtc-java", under("dev.onvoid"), "verticles.torrent.webrtc"),
+                alone("PDFBox", under("org.apache.pdfbox").or(under("org.apache.fontbox")), "verticles.pdf"),
                 alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
                 alone("the QR encoder", under("io.nayuki"), "verticles.cli.common", "verticles.api.page"),
                 alone("JLine", under("org.jline"), "verticles.cli.model"),

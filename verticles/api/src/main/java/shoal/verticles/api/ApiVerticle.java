@@ -147,13 +147,13 @@ public final class ApiVerticle extends VerticleBase {
     }
 
     private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
-        var bodies = new JsonBodies(vertx);
         var access = new Access(settings);
         var keys = new Keys(access, key, people);
         if (people != null) {
             people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
         }
         var pictures = new Pictures(bus, inner, isMachine);
+        var bodies = new JsonBodies(vertx, pictures::user);
         var proxy = new ProxyClient(
                 endpoint, pictures, own, metrics, profile.cluster().name());
         var models = new ModelRouter(
@@ -188,6 +188,7 @@ public final class ApiVerticle extends VerticleBase {
         new ExpertPredictorRoutes(models).mount(router);
         new ModelRoutes(bus, bodies, rights, isMachine).mount(router);
         CatalogueRoute.mount(router);
+        router.post("/v1/shoal/documents").handler(generator.pdfs()::answer);
 
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);

@@ -113,17 +113,17 @@ final class ClientFormsTest {
     @ParameterizedTest
     @ValueSource(strings = {CHAT, RESPONSES, "/v1/messages", "/api/chat"})
     void aFileThatIsNoTextBlocksOnlyItsOwnMessage(String route) {
-        String pdf = "{'role':'user','content':[{'type':'input_file','filename':'a.pdf','file_data':'JVBERi0xLjQ='}]}";
+        String zip = "{'role':'user','content':[{'type':'input_file','filename':'a.zip','file_data':'UEsDBAAA'}]}";
         String field = route.equals(RESPONSES) ? "input" : "messages";
         for (String after : List.of("", ",{'role':'system','content':'a'}")) {
             assertEquals(
                     400,
-                    server.post(route, json("{'" + field + "':[" + pdf + after + "]}"))
+                    server.post(route, json("{'" + field + "':[" + zip + after + "]}"))
                             .status());
         }
         assertEquals(
-                "[A part of type \"input_file\" (a.pdf) is left out: this model cannot read it.]",
-                messages(ask(route, pdf + "," + ASKED, "")).at("/0/content").asString());
+                "[A part of type \"input_file\" (a.zip) is left out: this model cannot read it.]",
+                messages(ask(route, zip + "," + ASKED, "")).at("/0/content").asString());
     }
 
     @ParameterizedTest

@@ -36,6 +36,7 @@ public record AnthropicRoutes(ModelRouter models, Generator generator) {
                 .check(request, body)
                 .compose(warnings -> generator
                         .tokenize(
+                                request,
                                 model,
                                 () -> new Local.Tokenize(
                                         ChatFields.read(MessageRequest.toChat(body), warnings), true, true))

@@ -56,10 +56,10 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
                         .compose(swarm -> Future.failedFuture(unfit(model, need, swarm.models())));
             }
             Future<ObjectNode> answer = bodies.checked(request, body)
-                    .compose(warnings -> bodies.onWorker(() -> reader.apply(body, model.name()))
+                    .compose(warnings -> bodies.onWorker(request, () -> reader.apply(body, model.name()))
                             .compose(call -> traced(request, need, model, call)
-                                    .compose(result ->
-                                            bodies.onWorker(() -> call.answer().apply(result))))
+                                    .compose(result -> bodies.onWorker(
+                                            request, () -> call.answer().apply(result))))
                             .map(warnings::addTo));
             return Replies.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
         });

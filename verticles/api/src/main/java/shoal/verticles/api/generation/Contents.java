@@ -3,12 +3,9 @@ package shoal.verticles.api.generation;
 import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
 
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -18,6 +15,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.node.POJONode;
 
 /** Takes any vendor's content apart into texts, {@link ImageParts}, and parts that no model here can read. */
@@ -26,20 +24,52 @@ public final class Contents {
      * Travels among the parts until it is known whether its message is the newest.
      *
      * @param label its title or the like; may be empty
+     * @param reason with a remedy; empty if the type itself is not understood
      */
-    record Unreadable(String path, String type, String label) {
+    record Unreadable(String path, String type, String label, String reason) {
         String note() {
-            return "[A part of type " + type + (label.isEmpty() ? "" : " (" + label + ")")
-                    + " is left out: this model cannot read it.]";
+            return "[A part of type " + type + (label.isEmpty() ? "" : " (" + label + ")") + " is left out: "
+                    + (reason.isEmpty() ? "this model cannot read it." : reason) + "]";
         }
 
         ApiException refusal() {
             return ApiException.wrong(
                     path,
                     path + " has a part of type " + type
-                            + " that is not understood; send texts, and pictures as data URLs");
+                            + (reason.isEmpty()
+                                    ? " that is not understood; send texts, and pictures and PDFs as data URLs"
+                                    : (label.isEmpty() ? "" : " (" + label + ")") + " that cannot be read: " + reason));
         }
     }
+
+    /**
+     * A file's bytes within a block.
+     *
+     * @param holder has them in this field
+     */
+    record File(ObjectNode block, ObjectNode holder, String field) {
+        String data() {
+            return holder.path(field).asString();
+        }
+
+        void replaceBy(String text) {
+            holder.remove(field);
+            String own = block.path("text").asString("");
+            block.put("text", own.isEmpty() ? text : own + "\n" + text);
+        }
+
+        void fail(String reason) {
+            holder.remove(field);
+            block.put(REASON, reason);
+        }
+    }
+
+    /** It is a field, so that it lasts in a stored response. */
+    private static final String REASON = "shoal_unreadable";
+
+    /** Where blocks name a file that lies at its vendor, or in the web. */
+    private static final List<String> REFERENCES =
+            List.of("/file/file_id", "/file_id", "/file_url", "/source/file_id", "/source/url");
 
     /** Where blocks keep what they hold. Reading by these names also serves types that no vendor has published yet. */
     private static final List<String> BODIES = List.of(
@@ -117,7 +147,10 @@ public final class Contents {
         body(block, path, parts);
         if (parts.isEmpty()) {
             return List.of(new POJONode(new Unreadable(
-                    path, kind(block.path("type")), Bounds.abridge(label.replace("\n", ", "), MAX_LABEL))));
+                    path,
+                    kind(block.path("type")),
+                    Bounds.abridge(label.replace("\n", ", "), MAX_LABEL),
+                    reason(block))));
         }
         if (!label.isEmpty()) {
             parts.addFirst(ImageParts.text(label));
@@ -137,29 +170,48 @@ public final class Contents {
         add(source.path("content"), path, parts);
         if (source.path("type").asString("").equals("text")) {
             add(source.path("data"), path, parts);
-        } else {
-            Stream.of(source.path("data"), block.path("file_data"), block.path("blob"))
-                    .filter(JsonNode::isString)
-                    .flatMap(data -> Stream.ofNullable(plainText(data.asString())))
-                    .forEach(text -> parts.add(ImageParts.text(text)));
         }
+        filesOf(block, block)
+                .flatMap(file -> Stream.ofNullable(SentFile.text(file.data())))
+                .forEach(text -> parts.add(ImageParts.text(text)));
     }
 
-    /** Judges a file by its bytes, since clients give most text files no better type than {@code application/octet-stream}. */
-    private static @Nullable String plainText(String file) {
-        try {
-            String base64 = file.startsWith("data:") ? file.substring(file.indexOf(',') + 1) : file;
-            byte[] bytes = Base64.getDecoder().decode(base64.replaceAll("\\s", ""));
-            int start = bytes.length < 2 ? 0 : ByteBuffer.wrap(bytes).getChar();
-            String text = (start == 0xFEFF || start == 0xFFFE ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
-                    .newDecoder()
-                    .decode(ByteBuffer.wrap(bytes))
-                    .toString();
-            return text.startsWith("%PDF") || text.indexOf(0) >= 0 || file.startsWith("data:application/pdf")
-                    ? null
-                    : text.replaceFirst("^\\uFEFF", "");
-        } catch (IllegalArgumentException | CharacterCodingException binary) {
-            return null;
+    private static String reason(JsonNode block) {
+        return REFERENCES.stream().map(block::at).anyMatch(JsonNode::isString)
+                ? "Shoal keeps no files and fetches no URLs. Send the file itself, in base64."
+                : Bounds.abridge(block.path(REASON).asString(""), MAX_LABEL);
+    }
+
+    /** @param inner the block, or its {@code file} */
+    private static Stream<File> filesOf(JsonNode block, JsonNode inner) {
+        JsonNode source = inner.path("source");
+        boolean isText = source.path("type").asString("").equals("text");
+        return Stream.of(Map.entry(source, "data"), Map.entry(inner, "file_data"), Map.entry(inner, "blob"))
+                .skip(isText ? 1 : 0)
+                .filter(place -> place.getKey().path(place.getValue()).isString())
+                .map(place -> new File((ObjectNode) block, (ObjectNode) place.getKey(), place.getValue()));
+    }
+
+    /** The files in a conversation of any vendor, in their order. The arguments of calls are not searched. */
+    static List<File> files(ObjectNode body) {
+        var found = new ArrayList<File>();
+        Stream.of("system", "messages", "input").forEach(name -> findFiles(body.path(name), found));
+        return found;
+    }
+
+    private static void findFiles(JsonNode value, List<File> found) {
+        if (value.isArray()) {
+            value.forEach(each -> findFiles(each, found));
+        } else if (value.isObject() && ImageParts.read(value) == null) {
+            for (String name : BODIES) {
+                if (name.equals("file")) {
+                    filesOf(value, value.path(name)).forEach(found::add);
+                } else {
+                    findFiles(value.path(name), found);
+                }
+            }
+            findFiles(value.at("/source/content"), found);
+            filesOf(value, value).forEach(found::add);
         }
     }
 

@@ -37,6 +37,7 @@ public final class Generator {
 
     private final JsonBodies bodies;
     private final ModelRouter models;
+    private final Pdfs pdfs;
 
     /** The answers that are being taken out of the journal. */
     private final Map<String, Future<Boolean>> adoptions = new HashMap<>();
@@ -46,6 +47,11 @@ public final class Generator {
 
         this.bodies = bodies;
         this.models = models;
+        pdfs = new Pdfs(vertx, bodies, models.pictures());
+    }
+
+    public Pdfs pdfs() {
+        return pdfs;
     }
 
     /** @param translator runs on a worker */
@@ -53,9 +59,9 @@ public final class Generator {
         return (request, body, model) -> {
             boolean receipt = Fields.flag(body, "receipt");
             ModelPreset preset = models.pictures().presetOf(model);
-            return bodies.checked(request, body)
+            return check(request, body)
                     .compose(warnings -> bodies.onWorker(
-                                    () -> translator.apply(ModelJson.withDefaults(preset, body), warnings))
+                                    request, () -> translator.apply(ModelJson.withDefaults(preset, body), warnings))
                             .compose(wanted -> generate(request, model, wanted, warnings, receipt)));
         };
     }
@@ -77,14 +83,15 @@ public final class Generator {
         return run.start(models.pictures().user(request), receipt, RequestSpans.context(request));
     }
 
-    /** As {@link JsonBodies#checked}. */
+    /** As {@link JsonBodies#checked}, and reads the PDFs. */
     public Future<Warnings> check(RoutingContext request, ObjectNode body) {
-        return bodies.checked(request, body);
+        return bodies.checked(request, body)
+                .compose(warnings -> pdfs.readAll(request, body).map(warnings));
     }
 
     /** @param reader runs on a worker */
-    public Future<Local.Tokenized> tokenize(ModelCard model, Callable<Local.Tokenize> reader) {
-        return bodies.onWorker(reader)
+    public Future<Local.Tokenized> tokenize(RoutingContext request, ModelCard model, Callable<Local.Tokenize> reader) {
+        return bodies.onWorker(request, reader)
                 .compose(wish -> models.here().require(model).ask(Addresses.TOKENIZE, wish));
     }
 

@@ -125,7 +125,8 @@ public final class MessageFields {
             if (!mayBeNoted) {
                 throw found.refusal();
             }
-            warnings.add(Local.Warning.unreadable("a note stands for a part of type " + found.type()));
+            warnings.add(Local.Warning.unreadable("a note stands for a part of type " + found.type()
+                    + (found.reason().isEmpty() ? "" : ": " + found.reason())));
             return ImageParts.text(found.note());
         });
         message.set("content", Contents.compact(parts));

@@ -8,8 +8,10 @@ import io.vertx.ext.web.RoutingContext;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.JsonFault;
+import shoal.verticles.driver.UserTurns;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
@@ -27,7 +29,7 @@ public final class JsonBodies {
     public static final int MAX_WITH_IMAGES = 32 << 20;
 
     /** The fields in which the vendors put base64. */
-    private static final Set<String> IMAGE_FIELDS = Set.of("url", "image_url", "data", "images");
+    private static final Set<String> IMAGE_FIELDS = Set.of("url", "image_url", "data", "images", "file_data", "blob");
 
     private static final int MAX_DEPTH = 64;
 
@@ -44,7 +46,12 @@ public final class JsonBodies {
 
     private final WorkerExecutor readers;
 
-    public JsonBodies(Vertx vertx) {
+    private final UserTurns turns = new UserTurns(READERS);
+    private final Function<RoutingContext, String> users;
+
+    /** @param users names who a request is from; they take turns */
+    public JsonBodies(Vertx vertx, Function<RoutingContext, String> users) {
+        this.users = users;
         readers = vertx.createSharedWorkerExecutor("api-reader", READERS);
     }
 
@@ -60,17 +67,17 @@ public final class JsonBodies {
 
     public Future<ObjectNode> read(RoutingContext request) {
         Buffer body = request.body().buffer();
-        return onWorker(() -> object(body));
+        return onWorker(request, () -> object(body));
     }
 
     /** Holds a body against the {@link FieldTable} of its route, which may change it. */
     public Future<Warnings> checked(RoutingContext request, ObjectNode body) {
         String route = request.currentRoute().getPath();
-        return onWorker(() -> FieldTable.of(route).apply(body));
+        return onWorker(request, () -> FieldTable.of(route).apply(body));
     }
 
-    public <T> Future<T> onWorker(Callable<T> work) {
-        return readers.executeBlocking(work, false);
+    public <T> Future<T> onWorker(RoutingContext request, Callable<T> work) {
+        return turns.run(users.apply(request), () -> readers.executeBlocking(work, false));
     }
 
     static ApiException tooLarge() {
@@ -78,7 +85,7 @@ public final class JsonBodies {
                 413,
                 "request_too_large",
                 "the body has more than " + MAX_BYTES + " bytes, or more than " + MAX_WITH_IMAGES
-                        + " with its pictures");
+                        + " with its pictures and files");
     }
 
     /** Counts without building a tree, which takes many times the size of a body of small values. */

@@ -36,7 +36,7 @@ public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots)
         boolean parseSpecial = !isGiven(body.path("parse_special")) || flag(body, "parse_special");
         boolean withPieces = flag(body, "with_pieces");
         return generator
-                .tokenize(model, () -> new Local.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
+                .tokenize(request, model, () -> new Local.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
                 .onSuccess(tokens -> {
                     ObjectNode json = Replies.object();
                     ArrayNode entries = json.putArray("tokens");
@@ -69,6 +69,7 @@ public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots)
     private Future<?> detokenize(RoutingContext request, ObjectNode body, ModelCard model) {
         return generator
                 .tokenize(
+                        request,
                         model,
                         () -> new Local.Tokenize(
                                 new Local.Prompt.Tokens(Fields.tokenIds(body.path("tokens"), "tokens")), false, false))

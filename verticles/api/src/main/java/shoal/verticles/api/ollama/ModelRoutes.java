@@ -57,7 +57,7 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
         var lines = new ProgressLines(request, body);
         String proof = request.request().getHeader(LocalProof.HEADER);
         String token = Objects.requireNonNullElse(request.request().getHeader(LocalProof.TOKEN_HEADER), "");
-        return lines.endWith(bodies.onWorker(() -> {
+        return lines.endWith(bodies.onWorker(request, () -> {
                     boolean isLocal = LocalProof.isValid(proof);
                     return new ModelOrder.Pull(name(body, "model"), isLocal, isLocal ? token : "", lines::tell);
                 })
@@ -67,10 +67,12 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
     /** As in Ollama, a model that the swarm lacks is pulled first. */
     private Future<?> create(RoutingContext request, ObjectNode body) {
         var lines = new ProgressLines(request, body);
-        return lines.endWith(bodies.onWorker(() -> new ModelOrder.Copy(
-                        name(body, "model"),
-                        name(body, "from"),
-                        Modelfile.read(body, note -> lines.tell(new ModelOrder.Step(note, 0, 0)))))
+        return lines.endWith(bodies.onWorker(
+                        request,
+                        () -> new ModelOrder.Copy(
+                                name(body, "model"),
+                                name(body, "from"),
+                                Modelfile.read(body, note -> lines.tell(new ModelOrder.Step(note, 0, 0)))))
                 .compose(copy -> order(copy)
                         .recover(failure -> failure instanceof ApiException refusal && refusal.status() == 404
                                 ? order(new ModelOrder.Pull(copy.original(), false, "", lines::tell))

@@ -228,8 +228,10 @@ public final class ModelRouter {
         private Future<@Nullable Buffer> addressed(ModelCard model) {
             return model.file().equals(body.path("model").asString("")) && lost == null
                     ? Future.succeededFuture(null)
-                    : bodies.onWorker(() ->
-                            Buffer.buffer(JsonMapper.shared().writeValueAsBytes(body.put("model", model.file()))));
+                    : bodies.onWorker(
+                            request,
+                            () -> Buffer.buffer(
+                                    JsonMapper.shared().writeValueAsBytes(body.put("model", model.file()))));
         }
     }
 }

@@ -1,0 +1,124 @@
+package shoal.verticles.api;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static shoal.verticles.api.ScriptedCoordinator.json;
+
+import java.util.Base64;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.api.ScriptedCoordinator.Outcome;
+import shoal.verticles.bus.Local;
+import shoal.verticles.pdf.MadePdf;
+import tools.jackson.databind.json.JsonMapper;
+
+/** One server reads each file once, however many tests send it. */
+@Timeout(120)
+final class DocumentsTest {
+    private static final byte[] FILE = MadePdf.saying("High tide???>>>");
+    private static final String PDF = Base64.getEncoder().encodeToString(FILE);
+    private static final String SCAN = Base64.getEncoder().encodeToString(MadePdf.saying(" "));
+    private static ScriptedCoordinator server;
+
+    @BeforeAll
+    static void start() {
+        server = new ScriptedCoordinator();
+    }
+
+    @AfterAll
+    static void stop() {
+        server.close();
+    }
+
+    private static Outcome ask(String route, String part, String after) {
+        return server.post(
+                route,
+                json("{'" + (route.equals("/v1/responses") ? "input" : "messages") + "':[{'role':'user','content':["
+                        + part + "]}" + after + "]}"));
+    }
+
+    private static String first(Outcome outcome) {
+        assertEquals(200, outcome.status(), outcome::body);
+        var chat = outcome.asked().getFirst() instanceof Local.Tokenize count
+                ? (Local.Prompt.Chat) count.prompt()
+                : outcome.chat();
+        return JsonMapper.shared().valueToTree(chat.messages()).at("/0/content").asString();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+        /v1/chat/completions      | {'type':'file','file':{'filename':'T','file_data':'data:application/pdf;base64,%s'}}
+        /v1/responses             | {'type':'input_file','filename':'T','file_data':'%s'}
+        /v1/messages              | {'type':'document','title':'T','source':{'type':'base64','media_type':'application/pdf','data':'%s'}}
+        /v1/messages/count_tokens | {'type':'document','title':'T','source':{'type':'base64','data':'%s'}}
+        /v1/messages              | {'type':'tool_result','tool_use_id':'a','content':[{'type':'document','title':'T','source':{'data':'%s'}}]}
+        /v1/chat/completions      | {'type':'resource','resource':{'uri':'T','blob':'%s'}}
+        """)
+    void aPdfIsReadInEachVendorsPart(String route, String part) {
+        assertEquals("T\nHigh tide???>>>", first(ask(route, part.formatted(PDF), "")));
+        Outcome scan = ask(route, part.formatted(SCAN), "");
+        assertEquals(part.contains("tool_result") ? 200 : 400, scan.status());
+        assertTrue(scan.body().contains("the PDF has no text that can be read"), scan::body);
+        assertTrue(first(ask(
+                        route,
+                        part.formatted(SCAN),
+                        ",{'role':'assistant','content':'a'},{'role':'user','content':'q'}"))
+                .contains("(T) is left out: the PDF has no text"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+        /v1/chat/completions | {'type':'file','file':{'file_id':'file-1'}}
+        /v1/responses        | {'type':'input_file','file_id':'file-1'}
+        /v1/responses        | {'type':'input_file','file_url':'https://example.org/a.pdf'}
+        /v1/messages         | {'type':'document','source':{'type':'url','url':'https://example.org/a.pdf'}}
+        /v1/messages         | {'type':'document','source':{'type':'file','file_id':'file-1'}}
+        """)
+    void aFileThatLiesElsewhereIsRefused(String route, String part) {
+        Outcome outcome = ask(route, part, "");
+        assertEquals(400, outcome.status());
+        assertTrue(outcome.body().contains("Send the file itself, in base64."), outcome::body);
+    }
+
+    @Test
+    void aStoredResponseKeepsTheText() {
+        String id = ask("/v1/responses", "{'type':'input_file','file_data':'" + PDF + "'}", "")
+                .json()
+                .path("id")
+                .asString();
+        assertEquals(
+                "High tide???>>>",
+                first(server.post("/v1/responses", json("{'input':'q','previous_response_id':'" + id + "'}"))));
+    }
+
+    private static Outcome read(String data) {
+        return server.post(
+                "/v1/shoal/documents",
+                JsonMapper.shared().createObjectNode().put("name", "a.pdf").put("data", data));
+    }
+
+    @Test
+    void theRouteTakesAnyBase64AndNamesTheFileThatItRefuses() {
+        for (String data : List.of(
+                PDF,
+                "data:application/octet-stream;base64," + PDF,
+                Base64.getMimeEncoder().encodeToString(FILE),
+                Base64.getUrlEncoder().withoutPadding().encodeToString(FILE))) {
+            assertEquals(
+                    json("{'text':'High tide???>>>','pages':1}"), read(data).json());
+        }
+        for (String data : List.of("", "%", "YSxi")) {
+            assertEquals(400, read(data).status());
+            assertTrue(read(data).body().contains("a.pdf is no PDF."));
+        }
+        assertTrue(read(SCAN).json().at("/error/message").asString().startsWith("a.pdf has no text"));
+        Outcome large = read("JVBERi0x" + "AAAA".repeat(7 << 20));
+        assertEquals(413, large.status());
+        assertTrue(large.body().contains("a.pdf has more than 20 MiB."), large::body);
+    }
+}
