@@ -642,6 +642,10 @@ class HouseTest {
         may("verticles.api.embeddings", "bridge.model", "codec.wire");
         may("verticles.api", "verticles.api.embeddings");
         may("verticles.pdf");
+        may("verticles.forecast", "codec.base", "codec.expert", "codec.gguf", "codec.pipeline", "verticles.hub");
+        may("verticles.forecast", "bridge.generate", "bridge.model", "bridge.model.arch");
+        List.of("verticles.api", "verticles.cli.machine", "verticles.cli.model", "verticles.cli.swarm")
+                .forEach(user -> may(user, "verticles.forecast"));
         may("verticles.api.generation", "verticles.pdf", "verticles.driver");
         may("verticles.api.http", "verticles.driver");
 

@@ -187,7 +187,7 @@ public final class ApiVerticle extends VerticleBase {
         new EmbeddingRoutes(models, bodies, metrics).mount(router);
         new ExpertPredictorRoutes(models).mount(router);
         new ModelRoutes(bus, bodies, rights, isMachine).mount(router);
-        CatalogueRoute.mount(router);
+        router.get("/v1/shoal/catalogue").handler(new CatalogueRoute(vertx, bus, isMachine)::answer);
         router.post("/v1/shoal/documents").handler(generator.pdfs()::answer);
 
         status.mount(router);

@@ -1,33 +1,84 @@
 package shoal.verticles.api;
 
-import io.vertx.ext.web.Router;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.ext.web.RoutingContext;
 import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.forecast.Forecast;
+import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The short names that can be pulled, the smallest model first. */
+/** The short names that can be pulled: first those that fit this swarm, and the smallest first. One event loop. */
 final class CatalogueRoute {
-    private CatalogueRoute() {}
+    private record Offer(Catalogue.Entry entry, @Nullable Forecast forecast) {}
 
-    static void mount(Router router) {
-        // The first use reads the catalogue from the jar.
-        router.get("/v1/shoal/catalogue")
-                .blockingHandler(
-                        request -> {
-                            ObjectNode json = JsonMapper.shared().createObjectNode();
-                            ArrayNode models = json.putArray("models");
-                            Catalogue.entries().stream()
-                                    .sorted(Comparator.comparingLong(Catalogue.Entry::size))
-                                    .forEach(entry -> models.addObject()
-                                            .put("name", entry.name())
-                                            .put("size", entry.size())
-                                            .put("licence", entry.licence()));
-                            request.response()
-                                    .putHeader("Content-Type", "application/json")
-                                    .end(json.toString());
-                        },
-                        false);
+    private final Vertx vertx;
+    private final CommandBus bus;
+    private final boolean isMachine;
+
+    /** Requests that come while the machines are asked share that answer. */
+    private @Nullable Future<ObjectNode> latest;
+
+    CatalogueRoute(Vertx vertx, CommandBus bus, boolean isMachine) {
+        this.vertx = vertx;
+        this.bus = bus;
+        this.isMachine = isMachine;
+    }
+
+    void answer(RoutingContext request) {
+        if (latest == null || latest.isComplete()) {
+            // The first use reads the catalogue from the jar.
+            latest = vertx.executeBlocking(
+                            () -> Catalogue.entries().stream()
+                                    .map(ModelNeeds::of)
+                                    .toList(),
+                            false)
+                    .compose(this::survey)
+                    .compose(swarm -> vertx.executeBlocking(() -> list(swarm.orElse(null)), false));
+        }
+        latest.onFailure(request::fail).onSuccess(json -> Replies.write(request, 200, json));
+    }
+
+    /** A role knows no members, and a machine that is still starting takes no orders. The names are of use all the same. */
+    private Future<Optional<SwarmCapacity>> survey(List<ModelNeeds> models) {
+        return !isMachine
+                ? Future.succeededFuture(Optional.empty())
+                : bus.ask(Addresses.ORDER, SwarmCapacity.order(models).toString())
+                        .map(told ->
+                                Optional.of(SwarmCapacity.of(JsonMapper.shared().readTree(told))))
+                        .otherwise(Optional.empty());
+    }
+
+    private static ObjectNode list(@Nullable SwarmCapacity swarm) {
+        ObjectNode json = Replies.object();
+        ArrayNode models = json.putArray("models");
+        Catalogue.entries().stream()
+                .map(entry -> new Offer(entry, swarm == null ? null : swarm.forecast(ModelNeeds.of(entry))))
+                .sorted(Comparator.comparing(
+                                (Offer offer) -> offer.forecast() instanceof Forecast known && !known.fits())
+                        .thenComparingLong(offer -> offer.entry().size()))
+                .forEach(offer -> {
+                    ObjectNode model = models.addObject()
+                            .put("name", offer.entry().name())
+                            .put("size", offer.entry().size())
+                            .put("licence", offer.entry().licence())
+                            .put("embeds", offer.entry().embeds());
+                    if (offer.forecast() instanceof Forecast forecast) {
+                        model.put("fit", forecast.where())
+                                .put("speed", forecast.speed())
+                                .setAll(forecast.toJson());
+                    }
+                });
+        return json;
     }
 }

@@ -31,7 +31,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Asks each member for its {@link Capacity}, and answers for this one. It needs neither a model nor a coordinator. One event loop. */
+/** Asks each member for its capacity, and answers for this one. It needs neither a model nor a coordinator. One event loop. */
 record CapacitySurvey(RoleProcess.Running node, SwarmBook book) {
     private static final Duration CALL_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration MEASURING_TIMEOUT = Duration.ofSeconds(30);

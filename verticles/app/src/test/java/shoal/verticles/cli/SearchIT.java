@@ -8,6 +8,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,25 +22,31 @@ final class SearchIT {
     void aPlainMemberPredictsForAllThatAreOn(@TempDir Path directory) throws IOException {
         try (var program = new Program(directory)) {
             Program.Running desk = start(program, "desk", "up", Program.MODEL.toString());
-            try (InputStream in =
-                    URI.create(JoinIT.api(desk) + "/shoal/catalogue").toURL().openStream()) {
-                assertEquals(
-                        Catalogue.entries().stream()
-                                .map(Catalogue.Entry::size)
-                                .sorted()
-                                .toList(),
-                        Program.JSON
-                                .readTree(in)
-                                .path("models")
-                                .valueStream()
-                                .map(each -> each.path("size").asLong())
-                                .toList());
-            }
             String code = program.run("desk", "invite", "--no-standby", "--json")
                     .json()
                     .path("code")
                     .asString();
             start(program, "laptop", "join", code).awaitLine("page and API");
+            try (InputStream in =
+                    URI.create(JoinIT.api(desk) + "/shoal/catalogue").toURL().openStream()) {
+                List<JsonNode> offers =
+                        Program.JSON.readTree(in).path("models").valueStream().toList();
+                assertEquals(Catalogue.entries().size(), offers.size());
+                assertEquals(
+                        offers.stream()
+                                .sorted(Comparator.comparing((JsonNode each) ->
+                                                !each.path("fits").asBoolean())
+                                        .thenComparingLong(
+                                                each -> each.path("size").asLong()))
+                                .toList(),
+                        offers);
+                JsonNode split = offers.stream()
+                        .filter(each -> each.path("name").asString().equals("qwen3:8b"))
+                        .findFirst()
+                        .orElseThrow();
+                assertEquals("fits on desk + laptop", split.path("fit").asString());
+                assertTrue(split.path("tokens_per_second").asDouble() > 0);
+            }
 
             String both = program.run("laptop", "search", "qwen3:").said();
             assertTrue(

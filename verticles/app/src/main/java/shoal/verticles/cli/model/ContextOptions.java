@@ -10,7 +10,7 @@ import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.ModelConfig;
 import shoal.codec.gguf.Gguf;
-import shoal.verticles.cli.machine.ModelNeeds;
+import shoal.verticles.forecast.ModelNeeds;
 import tools.jackson.databind.JsonNode;
 
 /** The context for which {@code plan} and {@code inspect} tell the memory, and the table in which they do. */

@@ -42,10 +42,10 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.VocabularyFile;
 import shoal.verticles.cli.files.Models;
-import shoal.verticles.cli.machine.Forecast;
-import shoal.verticles.cli.machine.ModelNeeds;
-import shoal.verticles.cli.machine.SwarmCapacity;
+import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.forecast.Forecast;
+import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.hub.ModelPreview;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -100,7 +100,7 @@ public final class InspectCommand implements Callable<Integer> {
     private Object forecast(Gguf header) {
         ModelNeeds needs = context.needs(header);
         try {
-            Forecast forecast = SwarmCapacity.survey(store, List.of(needs)).forecast(needs);
+            Forecast forecast = Capacities.survey(store, List.of(needs)).forecast(needs);
             return json
                     ? forecast.toJson()
                     : forecast.where() + (forecast.speed().isEmpty() ? "" : ", " + forecast.speed());

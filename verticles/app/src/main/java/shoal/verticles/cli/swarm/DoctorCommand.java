@@ -40,15 +40,17 @@ import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.cli.machine.ModelNeeds;
-import shoal.verticles.cli.machine.SwarmCapacity;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.forecast.Capacity;
+import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.lan.LocalNetworkPermission;
@@ -59,7 +61,6 @@ import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.quic.NativeQuic;
 import shoal.verticles.service.UserService;
-import shoal.verticles.swarm.Capacity;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Checks whether this machine can run a node, and names a remedy for each problem. */
@@ -365,8 +366,8 @@ public final class DoctorCommand implements Callable<Integer> {
         String remedy = "'shoal search' shows what each model needs.";
         try {
             SwarmCapacity swarm = compute.memoryBytes() > 0
-                    ? SwarmCapacity.alone(compute, Set.of())
-                    : SwarmCapacity.survey(store, List.of());
+                    ? Capacities.alone(compute, Set.of())
+                    : Capacities.survey(store, List.of());
             String room = ByteSize.text(swarm.machines().stream()
                             .mapToLong(Capacity::memoryBytes)
                             .sum()) + " of memory for models";

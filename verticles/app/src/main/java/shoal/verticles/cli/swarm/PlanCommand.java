@@ -23,13 +23,14 @@ import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Frame;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.CoordinatorHttp;
-import shoal.verticles.cli.machine.ModelNeeds;
-import shoal.verticles.cli.machine.SwarmCapacity;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.cli.model.ContextOptions;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.config.JsonFault;
+import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.identity.ClusterSecret;
 import tools.jackson.core.JacksonException;
@@ -137,7 +138,7 @@ public final class PlanCommand implements Callable<Integer> {
     private Map<String, Object> predict(String name, int wish) throws IOException {
         ModelPreview preview = preview(name);
         ModelNeeds needs = context.needs(preview.header());
-        SwarmCapacity swarm = SwarmCapacity.survey(door.store(), List.of(needs));
+        SwarmCapacity swarm = Capacities.survey(door.store(), List.of(needs));
         try {
             return ImaginedSwarm.of(swarm, preview.header(), needs).plan(preview, wish, context);
         } catch (PlacementPlanner.NoPlacementException tooLarge) {

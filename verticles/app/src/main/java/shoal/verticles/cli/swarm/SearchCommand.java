@@ -12,10 +12,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
-import shoal.verticles.cli.machine.Forecast;
-import shoal.verticles.cli.machine.ModelNeeds;
-import shoal.verticles.cli.machine.SwarmCapacity;
+import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.forecast.Forecast;
+import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -47,7 +48,7 @@ public final class SearchCommand implements Callable<Integer> {
                     + " 'shoal search' lists all, and 'shoal plan hf.co/OWNER/REPO' tells of any other model.");
         }
         SwarmCapacity swarm =
-                SwarmCapacity.survey(store, found.stream().map(ModelNeeds::of).toList());
+                Capacities.survey(store, found.stream().map(ModelNeeds::of).toList());
         ObjectNode report = JsonMapper.shared().createObjectNode();
         ArrayNode models = report.putArray("models");
         var rows = new ArrayList<List<String>>();

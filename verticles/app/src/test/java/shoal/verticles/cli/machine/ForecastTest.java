@@ -19,7 +19,10 @@ import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Offloading;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.swarm.Capacity;
+import shoal.verticles.forecast.Capacity;
+import shoal.verticles.forecast.Forecast;
+import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.SwarmCapacity;
 
 class ForecastTest {
     private static final long GB = 1_000_000_000;
@@ -93,7 +96,7 @@ class ForecastTest {
                 .read()
                 .compute();
         Set<GgmlType> types = Set.of(GgmlType.F32, GgmlType.MXFP4, GgmlType.IQ1_M, GgmlType.I32);
-        SwarmCapacity alone = SwarmCapacity.alone(small, types);
+        SwarmCapacity alone = Capacities.alone(small, types);
         types.forEach(type -> assertTrue(alone.speed(alone.machines().getFirst(), type) > 1, type::name));
     }
 

@@ -1,8 +1,10 @@
-package shoal.verticles.cli.machine;
+package shoal.verticles.forecast;
 
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.model.arch.Architectures;
@@ -37,7 +39,15 @@ public record ModelNeeds(
                 entry.size(), entry.embeds() ? 0 : Math.round(entry.size() * entry.activeShare()), entry.type());
     }
 
-    static ModelNeeds estimate(long fileBytes, long tokenBytes, GgmlType type) {
+    /** The types whose speed a forecast of these needs. */
+    public static Set<GgmlType> types(List<ModelNeeds> models) {
+        return models.stream()
+                .filter(model -> model.tokenBytes > 0)
+                .map(ModelNeeds::type)
+                .collect(Collectors.toSet());
+    }
+
+    public static ModelNeeds estimate(long fileBytes, long tokenBytes, GgmlType type) {
         long layerBytes = Math.ceilDiv(fileBytes, ASSUMED_LAYERS);
         List<LayerRange> layers = IntStream.range(0, ASSUMED_LAYERS)
                 .mapToObj(layer -> new LayerRange(layer, layer))

@@ -1,4 +1,4 @@
-package shoal.verticles.cli.machine;
+package shoal.verticles.forecast;
 
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -14,7 +14,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.PlacementPlanner;
-import shoal.verticles.swarm.Capacity;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 

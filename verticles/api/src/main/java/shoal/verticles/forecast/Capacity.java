@@ -1,4 +1,4 @@
-package shoal.verticles.swarm;
+package shoal.verticles.forecast;
 
 import java.util.EnumMap;
 import java.util.Map;

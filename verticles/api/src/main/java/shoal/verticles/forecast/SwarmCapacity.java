@@ -1,0 +1,63 @@
+package shoal.verticles.forecast;
+
+import java.util.Comparator;
+import java.util.List;
+import shoal.codec.gguf.GgmlType;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * The machines that a prediction is for: the members of the swarm that runs here, or else this machine alone.
+ *
+ * @param absent the names of members that compute, but have not answered
+ */
+public record SwarmCapacity(List<Capacity> machines, List<String> absent) {
+    /** What sampling, scheduling and streaming add to each token, as measured in docs/operate/PERFORMANCE.md. */
+    public static final double TOKEN_SECONDS = 0.005;
+
+    /** The order that has each machine measure its speed for these models. */
+    public static ObjectNode order(List<ModelNeeds> models) {
+        return JsonMapper.shared()
+                .createObjectNode()
+                .put("order", "capacities")
+                .putPOJO("types", ModelNeeds.types(models));
+    }
+
+    /** Reads the answer to an {@link #order}. */
+    public static SwarmCapacity of(JsonNode told) {
+        return new SwarmCapacity(
+                told.path("machines")
+                        .valueStream()
+                        .map(Capacity::of)
+                        .sorted(Comparator.comparing(Capacity::name))
+                        .toList(),
+                told.path("absent")
+                        .valueStream()
+                        .map(JsonNode::asString)
+                        .sorted()
+                        .toList());
+    }
+
+    /** The bytes of that model that an answer passes in a second, with all that a machine does between two tokens. */
+    public double speed(Capacity machine, ModelNeeds model) {
+        double kernels = speed(machine, model.type())
+                / machine.gpu().slowdown(Math.min(model.memoryBytes(), machine.memoryBytes()));
+        return model.tokenBytes() == 0 ? kernels : model.tokenBytes() / (model.tokenBytes() / kernels + TOKEN_SECONDS);
+    }
+
+    /** Bytes per second. A machine that has told none counts as the slowest that has; 0 if none has. */
+    public double speed(Capacity machine, GgmlType type) {
+        return machine.speeds().get(type) instanceof Long own
+                ? own
+                : machines.stream()
+                        .mapToLong(each -> each.speeds().getOrDefault(type, 0L))
+                        .filter(speed -> speed > 0)
+                        .min()
+                        .orElse(0);
+    }
+
+    public Forecast forecast(ModelNeeds model) {
+        return Forecast.of(model, this);
+    }
+}

@@ -1,0 +1,56 @@
+package shoal.verticles.cli.machine;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import shoal.bridge.cpu.Cores;
+import shoal.codec.gguf.GgmlType;
+import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.VectorModule;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.forecast.Capacity;
+import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.SwarmCapacity;
+import shoal.verticles.inferencestage.SpeedProbe;
+import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.swarm.SavedSettings;
+
+/** Finds the machines that a command predicts for: the members of the swarm that runs here, or else this machine alone. */
+public final class Capacities {
+    private static final String LONE = "this machine";
+
+    private Capacities() {}
+
+    /** Has each machine measure its speed for these models. Absent members are named on standard error. */
+    public static SwarmCapacity survey(SwarmStoreOption store, List<ModelNeeds> models) throws IOException {
+        MachineStore machine = store.findIfAny().orElse(null);
+        if (machine == null || !machine.isRunning()) {
+            var keys = new ProfileReader();
+            SavedSettings.read(machine == null ? store.root() : machine.path()).applyTo(keys);
+            return alone(keys.read().compute(), ModelNeeds.types(models));
+        }
+        SwarmCapacity swarm = SwarmCapacity.of(machine.give(SwarmCapacity.order(models)));
+        if (!swarm.absent().isEmpty()) {
+            System.err.println(
+                    "Not counted, because they are off or have an older Shoal: " + String.join(", ", swarm.absent()));
+        }
+        return swarm;
+    }
+
+    public static SwarmCapacity alone(Profile.Compute compute, Set<GgmlType> types) {
+        VectorModule.requireFor(compute.kernels());
+        ConsoleLog.onlyWarnings(StageHost.class.getName());
+        try (var host = new StageHost(compute)) {
+            Map<GgmlType, Long> speeds =
+                    types.stream().collect(Collectors.toMap(type -> type, new SpeedProbe(host)::bytesPerSecond));
+            int cores = Cores.count();
+            return new SwarmCapacity(
+                    List.of(new Capacity(
+                            LONE, "", host.memoryBytes(), cores, compute.threadCount(), speeds, 0, host.offloading())),
+                    List.of());
+        }
+    }
+}
