@@ -7,8 +7,8 @@ import java.security.Signature;
 import shoal.codec.base.NodeId;
 
 /** A real P-256 key. */
-record TestKey(KeyPair pair) implements Signer {
-    static TestKey create() {
+public record TestKey(KeyPair pair) implements Signer {
+    public static TestKey create() {
         try {
             var generator = KeyPairGenerator.getInstance("EC");
             generator.initialize(256);
@@ -18,7 +18,7 @@ record TestKey(KeyPair pair) implements Signer {
         }
     }
 
-    NodeId id() {
+    public NodeId id() {
         return NodeId.ofPublicKey(publicKey());
     }
 

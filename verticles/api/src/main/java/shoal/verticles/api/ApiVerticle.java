@@ -66,6 +66,7 @@ public final class ApiVerticle extends VerticleBase {
     private boolean isMachine;
     private @Nullable PeopleBook people;
 
+    private Runnable stopListening = () -> {};
     private int port;
 
     /** @param key that clients must send, or null if any client may ask */
@@ -135,6 +136,12 @@ public final class ApiVerticle extends VerticleBase {
                         + ". Choose another with --set api.port=N, 0 for any free one.")));
     }
 
+    @Override
+    public Future<?> stop() {
+        stopListening.run();
+        return Future.succeededFuture();
+    }
+
     /** Where clients reach it, as OpenAI's clients want it. */
     public String baseUrl() {
         String host = settings.host().contains(":") ? "[" + settings.host() + "]" : settings.host();
@@ -150,7 +157,7 @@ public final class ApiVerticle extends VerticleBase {
         var access = new Access(settings);
         var keys = new Keys(access, key, people);
         if (people != null) {
-            people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
+            stopListening = people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
         }
         var pictures = new Pictures(bus, inner, isMachine);
         var bodies = new JsonBodies(vertx, pictures::user);
@@ -172,6 +179,7 @@ public final class ApiVerticle extends VerticleBase {
         int guards = router.getRoutes().size();
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
         new PageFiles(peerRoute.sources()).mount(router);
+        new PeopleRoutes(bus, bodies, keys, people).mount(router);
         var traced = new HashSet<String>();
         if (tracer.isOn()) {
             router.post().handler(new RequestSpans(tracer, traced));
@@ -194,7 +202,6 @@ public final class ApiVerticle extends VerticleBase {
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
         peerRoute.mount(router, pictures);
         new MemberRoutes(bus, bodies, rights, profile, isMachine).mount(router);
-        new PeopleRoutes(bus, bodies, keys, people).mount(router);
         mounted = router.getRoutes().subList(guards, router.getRoutes().size());
         mounted.stream()
                 .filter(route -> route.getPath() != null && route.isExactPath())

@@ -9,6 +9,7 @@ import io.vertx.core.http.RequestOptions;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
 import shoal.codec.models.ModelFacts;
@@ -23,6 +24,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -58,6 +60,10 @@ final class ScriptedCoordinator implements AutoCloseable {
     private volatile List<ReplyEvent> reply = List.of();
 
     ScriptedCoordinator() {
+        this(null, null);
+    }
+
+    ScriptedCoordinator(@Nullable PeopleBook people, @Nullable String key) {
         Profile profile = new ProfileReader().set("api.port=0").read();
         var settings = new QuicEndpoint.Settings(
                 new Endpoint("127.0.0.1", 0),
@@ -80,7 +86,7 @@ final class ScriptedCoordinator implements AutoCloseable {
             asked.add(wish);
             return Future.succeededFuture(new Local.Embedded(List.of(new float[] {1, 2}), 1));
         });
-        var api = new ApiVerticle(endpoint, bus, profile, null);
+        var api = new ApiVerticle(endpoint, bus, profile, key).serving(people);
         vertx.deployVerticle(api).await();
         url = api.baseUrl().replace("/v1", "");
     }
@@ -102,6 +108,10 @@ final class ScriptedCoordinator implements AutoCloseable {
                 new Local.GenerationNews.Ended(
                         List.of(), Frame.StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
         return Future.succeededFuture(new Local.GenerationAccepted("m", PROMPT));
+    }
+
+    String url() {
+        return url;
     }
 
     /** Reads JSON that has single quotes. */

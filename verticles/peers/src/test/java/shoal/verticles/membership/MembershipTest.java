@@ -18,9 +18,11 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -28,9 +30,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.CommandException;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
+import shoal.codec.member.Signed;
 import shoal.codec.models.ModelEntry;
+import shoal.codec.people.Person;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
@@ -42,6 +47,8 @@ import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Machines with real keys, stores and connections, and only the verticle that keeps the roster. */
 @ExtendWith(VertxExtension.class)
@@ -62,6 +69,7 @@ final class MembershipTest {
         void await(Predicate<SwarmBook> wanted) throws InterruptedException {
             var changes = new Semaphore(0);
             book.onChange(changes::release);
+            book.people().onChange(changes::release);
             while (!wanted.test(book)) {
                 changes.acquire();
             }
@@ -79,6 +87,12 @@ final class MembershipTest {
         vertx = given;
         bus = CommandBus.install(vertx);
         owner = startOwner(SwarmBook.found(directory.resolve("owner"), CHARTER, "kitchen"));
+    }
+
+    /** No machine may write while its store is being deleted. */
+    @AfterEach
+    void stop() {
+        vertx.close().await();
     }
 
     private Machine startOwner(SwarmBook book) throws IOException {
@@ -330,5 +344,99 @@ final class MembershipTest {
                 upgraded.toUpgrade().stream().map(Member::name).toList());
         assertThrows(IllegalArgumentException.class, () -> new Administrator(upgraded).appoint("attic"));
         assertFalse(upgraded.administration().hasActs());
+    }
+
+    private static String add(Machine administrator, String name, boolean isKey) throws IOException {
+        return new PeopleKeys(administrator.book.people())
+                .add(name, PeopleKeys.Rights.UNCHANGED, "", isKey)
+                .secret();
+    }
+
+    private static Predicate<SwarmBook> takes(String key) {
+        return book -> book.people().all().withKey(key).isPresent();
+    }
+
+    @Test
+    void keysAndTheirRemovalSpreadWithoutTheOwnerAndAsHashesAlone() throws Exception {
+        Machine attic = join("attic", Right.COMPUTE);
+        admit("porch", Right.ASK);
+        String anns = add(owner, "Ann", true);
+        String bens = add(owner, "Ben", true);
+        new PeopleKeys(owner.book.people()).remove("ben", "");
+        attic.await(takes(anns).and(book -> !book.people().all().removed().isEmpty()));
+        owner.peers.close().await();
+
+        Machine porch = start("porch");
+        porch.peers.connect(attic.peers.contact()).await();
+        porch.await(takes(anns));
+        SwarmBook restarted = SwarmBook.open(directory.resolve("porch")).orElseThrow();
+        assertTrue(takes(anns).test(restarted));
+        assertFalse(takes(bens).test(restarted));
+        assertThrows(IllegalStateException.class, () -> add(attic, "Eve", true));
+        for (Signed list : owner.book
+                .people()
+                .toJson()
+                .path("lists")
+                .valueStream()
+                .map(SwarmFile::signed)
+                .toList()) {
+            assertFalse(StandardCharsets.ISO_8859_1
+                    .decode(list.content())
+                    .toString()
+                    .contains(anns.substring(6)));
+        }
+    }
+
+    @Test
+    void peopleOutlastTheAdministratorThatAddedThemWhoseLaterKeysCountForNothing() throws Exception {
+        Machine attic = join("attic", Right.COMPUTE);
+        Machine cellar = join("cellar", Right.COMPUTE);
+        new Administrator(owner.book).appoint("attic");
+        attic.await(SwarmBook::isAdministrator);
+        String anns = add(attic, "Ann", true);
+        owner.await(takes(anns));
+        attic.peers.close().await();
+        new Administrator(owner.book).remove("attic");
+        String thiefs = add(attic, "Eve", true);
+        cellar.await(takes(anns)
+                .and(book -> book.roster().member(attic.book.machine()).isEmpty()));
+        cellar.book.people().hear(attic.book.people().toJson());
+        assertFalse(takes(thiefs).test(cellar.book));
+    }
+
+    @Test
+    void aMemberTakesALinkToItsAdministratorOnce() throws Exception {
+        Machine attic = join("attic", Right.COMPUTE);
+        var exchange = new PeopleExchange(vertx.getOrCreateContext(), attic.peers, attic.book);
+        ObjectNode wish = JsonMapper.shared()
+                .createObjectNode()
+                .put("ticket", add(owner, "Ann", false))
+                .put("device", "iPhone");
+        String key = exchange.redeem(wish).await().path("key").asString();
+        assertEquals(
+                "iPhone", attic.book.people().all().withKey(key).orElseThrow().name());
+        assertEquals(
+                ErrorCode.NOT_ALLOWED,
+                assertThrows(CommandException.class, () -> exchange.redeem(wish).await())
+                        .code());
+    }
+
+    @Test
+    void aPersonsTokensAtOneMachineCountAtAnother() throws Exception {
+        Machine attic = join("attic", Right.COMPUTE);
+        attic.await(takes(add(owner, "Ann", true)));
+        Person ann = owner.book.people().all().named("Ann").getFirst();
+        var heard = new CountDownLatch(1);
+        owner.book.people().onUsage(heard::countDown);
+        attic.book.people().count(ann.id(), 42);
+        heard.await();
+        assertEquals(42, owner.book.people().tokensToday(ann));
+        owner.book.people().saveUsage();
+        assertEquals(
+                42,
+                SwarmBook.open(directory.resolve("owner"))
+                        .orElseThrow()
+                        .people()
+                        .tokensToday(ann));
     }
 }

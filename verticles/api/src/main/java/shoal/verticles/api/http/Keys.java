@@ -135,16 +135,16 @@ public final class Keys {
         if (isUnread) {
             request.request().pause();
         }
-        request.vertx()
-                .timer(nanos, TimeUnit.NANOSECONDS)
-                .map(_ -> {
-                    if (isUnread) {
-                        request.request().resume();
-                    }
-                    verdict.run();
-                    return true;
-                })
-                .onFailure(request::fail);
+        request.vertx().timer(nanos, TimeUnit.NANOSECONDS).onSuccess(_ -> {
+            if (isUnread) {
+                request.request().resume();
+            }
+            try {
+                verdict.run();
+            } catch (ApiException refused) {
+                request.fail(refused);
+            }
+        });
     }
 
     private ApiException refusal(boolean isWrong) {

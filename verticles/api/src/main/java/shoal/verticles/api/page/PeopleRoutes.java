@@ -3,6 +3,7 @@ package shoal.verticles.api.page;
 import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.BodyHandler;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
@@ -27,8 +28,14 @@ public record PeopleRoutes(
         JsonBodies bodies,
         Keys keys,
         @Nullable PeopleBook people) {
+    /** Anybody may send this body, so it is small. */
+    private static final int MAX_BYTES = 4096;
+
+    /** Call it before the handler that reads larger bodies is mounted. */
     public void mount(Router router) {
         router.post("/v1/shoal/keys")
+                .handler(BodyHandler.create(false).setBodyLimit(MAX_BYTES))
+                .handler(JsonBodies::requireType)
                 .handler(request -> bodies.read(request)
                         .compose(body -> redeem(request, body))
                         .onFailure(request::fail));

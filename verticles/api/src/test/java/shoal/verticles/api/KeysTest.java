@@ -1,0 +1,187 @@
+package shoal.verticles.api;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.member.Charter;
+import shoal.verticles.api.http.RouteRights;
+import shoal.verticles.identity.LocalProof;
+import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.membership.SwarmBook;
+
+/** Who gets through the real HTTP server. A proxy's header stands for another machine. */
+@Timeout(60)
+final class KeysTest {
+    private static final String[] AFAR = {"X-Forwarded-For", "192.168.1.77"};
+    private static final String CHAT = "{'model':'m','messages':[{'role':'user','content':'Hi'}]}";
+
+    private final HttpClient http =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private PeopleBook book;
+    private PeopleKeys people;
+    private ScriptedCoordinator server;
+
+    @BeforeEach
+    void start(@TempDir Path store) throws IOException {
+        book = SwarmBook.found(store, new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk")
+                .people();
+        people = new PeopleKeys(book);
+        server = new ScriptedCoordinator(book, null);
+    }
+
+    @AfterEach
+    void stop() {
+        http.shutdownNow();
+        server.close();
+    }
+
+    private String add(String name, boolean mayManage, long dailyTokens) throws IOException {
+        return people.add(name, new PeopleKeys.Rights(mayManage, dailyTokens), "", true)
+                .secret();
+    }
+
+    private HttpRequest request(String route, String body, String key, String... headers) {
+        String[] parts = route.split(" ");
+        var request = HttpRequest.newBuilder(URI.create(server.url() + parts[1]))
+                .method(parts[0], HttpRequest.BodyPublishers.ofString(body.replace('\'', '"')))
+                .header("Content-Type", "application/json");
+        if (!key.isEmpty()) {
+            request.header("Authorization", "Bearer " + key);
+        }
+        return (headers.length == 0 ? request : request.headers(headers)).build();
+    }
+
+    private HttpResponse<String> send(String route, String body, String key, String... headers) {
+        return http.sendAsync(request(route, body, key, headers), HttpResponse.BodyHandlers.ofString())
+                .join();
+    }
+
+    private int chat(String key, String... headers) {
+        return send("POST /v1/chat/completions", CHAT, key, headers).statusCode();
+    }
+
+    @Test
+    void fromTheFirstPersonOnOnlyThisMachineNeedsNoKey() throws IOException {
+        assertEquals(200, chat("", AFAR));
+        String key = add("Ann", false, 0);
+        assertEquals(List.of(401, 401, 200), List.of(chat("", AFAR), chat("placeholder", AFAR), chat(key, AFAR)));
+        assertEquals(200, chat("", AFAR[0], AFAR[1], "X-Api-Key", key));
+        assertEquals(List.of(200, 200), List.of(chat(""), chat("placeholder")));
+        people.remove("Ann", "");
+        assertEquals(List.of(401, 401, 401, 200), List.of(chat(key, AFAR), chat(key), chat("", AFAR), chat("")));
+    }
+
+    /** A role has neither models to change nor members, so 404 is what a caller gets who has passed the guard. */
+    @Test
+    void managingIsAFurtherRightAndInvitingNever() throws IOException {
+        String anns = add("Ann", false, 0);
+        String bens = add("Ben", true, 0);
+        for (String route : RouteRights.routesOf(RouteRights.Caller.MANAGER)) {
+            String body = route.contains("copy")
+                    ? "{'source':'m','destination':'n'}"
+                    : route.contains("create")
+                            ? "{'model':'n','from':'m','stream':false}"
+                            : "{'model':'m','stream':false}";
+            assertEquals(403, send(route, body, anns).statusCode(), route);
+            assertEquals(404, send(route, body, bens).statusCode(), route);
+        }
+        for (String route : RouteRights.routesOf(RouteRights.Caller.OWN_USER)) {
+            assertEquals(
+                    403,
+                    send(route, "{}", bens, LocalProof.HEADER, LocalProof.value())
+                            .statusCode(),
+                    route);
+            assertEquals(
+                    404,
+                    send(route, "{}", "", LocalProof.HEADER, LocalProof.value()).statusCode(),
+                    route);
+        }
+    }
+
+    @Test
+    void aDaysLimitRefusesThatPersonsNextQuestion() throws IOException {
+        String anns = add("Ann", false, 2);
+        String bens = add("Ben", false, 2);
+        assertEquals(List.of(200, 200, 429, 200), List.of(chat(anns), chat(anns), chat(anns), chat(bens)));
+        assertEquals(
+                429,
+                send("POST /v1/embeddings", "{'model':'m','input':'a'}", anns).statusCode());
+        assertEquals(
+                ScriptedCoordinator.json("{'name':'Ann','may_manage':false,'daily_tokens':2,'tokens_today':2}"),
+                ScriptedCoordinator.json(send("GET /v1/shoal/me", "", anns).body()));
+    }
+
+    @Test
+    void aRemovalEndsThatPersonsStreamsAlone() throws Exception {
+        var streams = new ArrayList<InputStream>();
+        for (String name : List.of("Ann", "Ben")) {
+            streams.add(http.send(
+                            request("GET /v1/shoal/events", "", add(name, false, 0)),
+                            HttpResponse.BodyHandlers.ofInputStream())
+                    .body());
+        }
+        people.remove("Ann", "");
+        assertThrows(IOException.class, streams.getFirst()::readAllBytes);
+        var bens = new FutureTask<>(streams.getLast()::readAllBytes);
+        Thread.startVirtualThread(bens);
+        assertEquals(200, chat(""));
+        assertFalse(bens.isDone());
+    }
+
+    @Test
+    void aGuesserIsSlowedAndLocksNobodyOutAtItsAddress() throws IOException {
+        server.close();
+        server = new ScriptedCoordinator(book, "weak");
+        String key = add("Ann", false, 0);
+        assertEquals(200, chat("weak"));
+        var refused = new CompletableFuture<Boolean>();
+        List<CompletableFuture<Integer>> guesses = IntStream.range(0, 40)
+                .mapToObj(guess -> http.sendAsync(
+                                request("GET /v1/models", "", "guess" + guess), HttpResponse.BodyHandlers.discarding())
+                        .thenApply(HttpResponse::statusCode))
+                .toList();
+        guesses.forEach(guess -> guess.thenAccept(status -> {
+            if (status == 429) {
+                refused.complete(true);
+            }
+        }));
+        refused.join();
+        assertEquals(List.of(200, 200), List.of(chat(key), chat("weak")));
+        assertEquals(200, chat("", LocalProof.HEADER, LocalProof.value()), "the machine's user needs no key");
+    }
+
+    @Test
+    void theProfilesKeyWaitsItsTurnAtAGuessersAddressAndKeepsItsBody() {
+        server.close();
+        server = new ScriptedCoordinator(null, "weak");
+        IntStream.range(0, 5).forEach(guess -> assertEquals(401, chat("guess" + guess)));
+        assertEquals(200, chat("weak"));
+    }
+
+    @Test
+    void anUnknownLinkIsRefusedWithItsRemedy() {
+        HttpResponse<String> refusal = send("POST /v1/shoal/keys", "{'ticket':'nothing'}", "", AFAR);
+        assertEquals(403, refusal.statusCode());
+        assertTrue(refusal.body().contains("Ask for a new one"), refusal.body());
+    }
+}
