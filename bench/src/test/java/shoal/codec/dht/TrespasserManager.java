@@ -20,6 +20,7 @@ public final class TrespasserManager {
     io.opentelemetry.api.trace.Span span;
     picocli.CommandLine commandLine;
     org.jline.reader.LineReader lines;
+    org.apache.pdfbox.Loader pdf;
     javax.jmdns.JmDNS dns;
     dev.onvoid.webrtc.RTCConfiguration webRtc;
     io.nayuki.qrcodegen.QrCode code;

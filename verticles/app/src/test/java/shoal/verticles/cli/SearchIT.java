@@ -22,13 +22,13 @@ final class SearchIT {
     void aPlainMemberPredictsForAllThatAreOn(@TempDir Path directory) throws IOException {
         try (var program = new Program(directory)) {
             Program.Running desk = start(program, "desk", "up", Program.MODEL.toString());
+            String api = JoinIT.api(desk);
             String code = program.run("desk", "invite", "--no-standby", "--json")
                     .json()
                     .path("code")
                     .asString();
             start(program, "laptop", "join", code).awaitLine("page and API");
-            try (InputStream in =
-                    URI.create(JoinIT.api(desk) + "/shoal/catalogue").toURL().openStream()) {
+            try (InputStream in = URI.create(api + "/shoal/catalogue").toURL().openStream()) {
                 List<JsonNode> offers =
                         Program.JSON.readTree(in).path("models").valueStream().toList();
                 assertEquals(Catalogue.entries().size(), offers.size());
