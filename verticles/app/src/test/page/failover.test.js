@@ -35,11 +35,10 @@ after(async () => {
 
 /** @param {() => void} meanwhile */
 async function story(meanwhile) {
-  await page.evaluate("localStorage.clear()");
-  await page.reload();
+  await page.getByRole("button", { name: "New chat" }).click();
   await page.locator("#summary", { hasText: "kitchen coordinates" }).waitFor();
   await page.locator("#send:enabled").waitFor();
-  await page.keyboard.insertText("Tell a long story.");
+  await page.getByLabel("Message", { exact: true }).fill("Tell a long story.");
   await page.keyboard.press("Enter");
   const reply = page.locator(".assistant").last();
   await reply.locator(".answer", { hasText: /^.{20}/s }).waitFor();

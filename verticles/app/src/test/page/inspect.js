@@ -17,3 +17,23 @@ export async function inspect(page, name) {
   );
   assert.deepEqual(violations, []);
 }
+
+/** @type {import("playwright-core").BrowserContextOptions} */
+export const PHONE = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true, reducedMotion: "reduce" };
+
+/**
+ * Inspects the page at a phone's size in both themes, and checks that nothing sticks out of the screen.
+ * @param {import("playwright-core").Page} page
+ * @param {string} name
+ */
+export async function inspectPhone(page, name) {
+  const size = page.viewportSize();
+  await page.setViewportSize({ width: 390, height: 844 });
+  for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
+    await page.emulateMedia({ colorScheme });
+    await inspect(page, `${name}-${colorScheme}`);
+  }
+  const wide = () => [...document.querySelectorAll("html, dialog")].filter((e) => e.scrollWidth > e.clientWidth).length;
+  assert.equal(await page.evaluate(wide), 0);
+  if (size) await page.setViewportSize(size);
+}

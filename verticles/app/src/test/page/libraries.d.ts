@@ -43,3 +43,23 @@ declare namespace hljs {
   function getLanguage(name: string): object | undefined;
   function highlight(code: string, options: { language: string }): { value: string };
 }
+
+// What the service worker uses of its scope. TypeScript's own types for workers cannot be mixed with those for pages.
+
+type PageFetch = {
+  request: Request;
+  clientId: string;
+  resultingClientId: string;
+  respondWith(response: Promise<Response>): void;
+};
+
+interface PageWorker {
+  registration: { scope: string };
+  skipWaiting(): void;
+  addEventListener(type: "install", listener: () => void): void;
+  addEventListener(type: "fetch", listener: (event: PageFetch) => void): void;
+  addEventListener(
+    type: "message",
+    listener: (event: { data: string[]; source: { id: string }; waitUntil(work: Promise<void>): void }) => void,
+  ): void;
+}

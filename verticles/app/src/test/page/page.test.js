@@ -88,10 +88,10 @@ async function awaitGrowth(characters) {
 test("the page and its feed ask for the key", async () => {
   assert.equal((await fetch(`${address}/v1/shoal/events`)).status, 401);
   await page.goto(address);
-  const field = page.getByLabel("Key", { exact: true });
+  const field = page.getByLabel("Link or key", { exact: true });
   await field.fill("wrong");
   await field.press("Enter");
-  await page.getByText("That key was refused").waitFor();
+  await page.locator("#key-refused", { hasText: "That key was refused" }).waitFor();
   await field.fill(` ${KEY} `);
   await field.press("Enter");
   await page.locator("#hint", { hasText: "SmolLM2" }).waitFor();
@@ -247,6 +247,7 @@ test("a conversation is renamed, found by its words and exported", async () => {
   page.once("dialog", (dialog) => dialog.accept("Roots"));
   await button("Rename").click();
   await page.reload();
+  await button("Roots").waitFor();
   await page.getByRole("searchbox").fill(" BOXED cafe");
   assert.deepEqual(await page.locator("[aria-current]").allInnerTexts(), ["Roots"]);
   const [download] = await Promise.all([page.waitForEvent("download"), button("Export").click()]);
@@ -292,7 +293,9 @@ test("a conversation is deleted", async () => {
   await button("Menu").click();
   page.once("dialog", (dialog) => dialog.accept());
   await button("Delete <b>Hello</b>").click();
+  await button("Delete <b>Hello</b>").waitFor({ state: "detached" });
   await page.reload();
+  await page.locator("#conversations li").first().waitFor({ state: "attached" });
   assert.equal(await page.locator("#conversations li").count(), 3);
 });
 
@@ -319,6 +322,6 @@ test("only the pages of api.origins may ask", async () => {
 test("the end of the coordinator is told, and the page never asked another host", async () => {
   up.kill("SIGTERM");
   assert.deepEqual(await once(up, "exit"), [0, null]);
-  await page.getByText("Shoal does not answer.").waitFor();
+  await page.locator("#problem", { hasText: "Shoal does not answer." }).waitFor();
   assert.deepEqual(faults, []);
 });

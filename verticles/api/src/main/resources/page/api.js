@@ -1,6 +1,11 @@
-import { byId } from "./dom.js";
 import { sentence } from "./format.js";
-import { load, save } from "./storage.js";
+import { key, proof, refusal, refuse } from "./key.js";
+import { absences, base, check, heard, isHome, line, pause, watching } from "./way.js";
+
+const LOOK_UP_MILLIS = 30_000;
+/** A stream that waits says so every 10 s. */
+const SILENCE_MILLIS = 25_000;
+const MOST_RETRIES = 3;
 
 /** The coordinator answered with an error. */
 export class Refusal extends Error {
@@ -21,61 +26,82 @@ export const reasonOf = (failure) =>
 
 /** @type {Set<string>} */
 const unknownRoutes = new Set();
-let key = load("key", "sessionStorage") ?? "";
-const proof = takeProof();
-
-/** The address that `shoal invite --page` prints shows that this tab is the machine's user's. It leaves the address bar at once. */
-function takeProof() {
-  const given = location.hash.match(/^#own=(\w+)$/)?.[1];
-  if (!given) return load("proof", "sessionStorage");
-  history.replaceState(null, "", location.pathname);
-  save("proof", given, "sessionStorage");
-  return given;
-}
-
-// Pasted into an open tab, that address changes only the fragment, which loads nothing.
-addEventListener("hashchange", ({ newURL }) => {
-  if (!newURL.includes("#own=")) return;
-  history.replaceState(null, "", newURL);
-  location.reload();
-});
-
-async function askForKey() {
-  const dialog = byId("key-dialog", HTMLDialogElement);
-  byId("key-refused", HTMLElement).hidden = !key;
-  dialog.showModal();
-  await new Promise((resolve) => dialog.addEventListener("close", resolve, { once: true }));
-  const field = byId("key", HTMLInputElement);
-  key = field.validity.valid ? field.value.trim() : "";
-  save("key", key, "sessionStorage");
-}
 
 /**
  * @param {string} path
+ * @param {string} bearer a key, or nothing
  * @param {AbortSignal} [signal]
  * @param {object} [body]
  * @param {string} method
- * @returns {Promise<Response>}
  */
-export async function ask(path, signal, body, method = body ? "POST" : "GET") {
-  const sent = key;
-  const response = await fetch(path, {
+export async function request(path, bearer, signal, body, method = body ? "POST" : "GET") {
+  const response = await fetch(base + path, {
     method,
     headers: {
       "Content-Type": "application/json",
-      ...(key && { Authorization: `Bearer ${key}` }),
-      ...(proof && { "X-Shoal-Local": proof }),
+      ...(bearer && { Authorization: `Bearer ${bearer}` }),
+      ...(proof && isHome() && { "X-Shoal-Local": proof }),
     },
     body: JSON.stringify(body),
-    signal,
+    signal: AbortSignal.any(signal ? [signal, line.signal] : [line.signal]),
   });
-  if (response.status === 401) {
-    if (key === sent) await askForKey();
-    return ask(path, signal, body, method);
-  }
-  if (!response.ok) throw new Refusal((await response.json()).error, response.status);
+  // An error that is no JSON is a proxy's, and counts as no answer.
+  const error = response.ok ? undefined : (await response.json()).error;
+  heard();
+  if (error) throw new Refusal(error, response.status);
   return response;
 }
+
+/**
+ * Asks with this device's key.
+ * @param {string} path
+ * @param {AbortSignal} [signal]
+ * @param {object} [body]
+ * @param {string} [method]
+ * @returns {Promise<Response>}
+ */
+export async function ask(path, signal, body, method) {
+  if (refusal) throw refusal;
+  const sent = key;
+  try {
+    return await request(path, sent, signal, body, method);
+  } catch (failure) {
+    if (!(failure instanceof Refusal)) throw failure;
+    // Only a question can meet a full queue, so any other request was taken for guessing.
+    const isOfKey = failure.status === 401 || (failure.code === "rate_limit_exceeded" && !body);
+    if (isOfKey && key === sent && !refusal) refuse(failure);
+    throw failure;
+  }
+}
+
+/**
+ * Repeats work whose connection breaks, at whichever machine answers, and waits for as long as none does.
+ * @template T
+ * @param {AbortSignal} signal
+ * @param {(patience: number, onProgress: () => void) => Promise<T>} attempt gets the milliseconds of silence to bear
+ * @returns {Promise<T>}
+ */
+export const insist = (signal, attempt) =>
+  watching(async () => {
+    const atFirst = absences;
+    for (let retries = 0; ; ) {
+      const before = absences;
+      try {
+        return await attempt(SILENCE_MILLIS * 2 ** retries, () => {
+          retries = 0;
+        });
+      } catch (failure) {
+        const isRefused = failure instanceof Refusal;
+        if (signal.aborted || (isRefused && failure.code !== "service_unavailable")) throw failure;
+        // A machine that is shutting down refuses first, and its successor may need a moment.
+        if (isRefused || retries) await pause(2000);
+        await check();
+        signal.throwIfAborted();
+        retries = absences > before ? 0 : retries + 1;
+        if (retries > MOST_RETRIES || (isRefused && absences === atFirst)) throw failure;
+      }
+    }
+  });
 
 /**
  * @template T
@@ -84,7 +110,7 @@ export async function ask(path, signal, body, method = body ? "POST" : "GET") {
  */
 export async function lookUp(path) {
   try {
-    return unknownRoutes.has(path) ? undefined : await (await ask(path)).json();
+    return unknownRoutes.has(path) ? undefined : await (await ask(path, AbortSignal.timeout(LOOK_UP_MILLIS))).json();
   } catch (failure) {
     if (!(failure instanceof Refusal && failure.status === 404)) throw failure;
     unknownRoutes.add(path);
@@ -119,22 +145,39 @@ export function repeat(millis, look) {
  * @param {AbortSignal} [signal]
  * @param {object} [body]
  * @param {(text: string) => void} [onComment] gets the comments that say what the stream waits for
+ * @param {number} [patience] the milliseconds of silence after which the connection counts as broken
  * @returns {AsyncGenerator<unknown>}
  */
-export async function* events(path, signal, body, onComment) {
-  const response = await ask(path, signal, body);
-  if (!response.body) return;
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = "";
-  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
-    const lines = (rest + chunk.value).split("\n");
-    rest = lines.pop() ?? "";
-    for (const line of lines) {
-      if (line.startsWith(": ") && line !== ": keep-alive") onComment?.(line.slice(2));
-      if (!/^(data: )?\{/.test(line)) continue;
-      const data = JSON.parse(line.slice(line.indexOf("{")));
-      if (data.error) throw new Refusal(data.error);
-      yield data;
+export async function* events(path, signal, body, onComment, patience) {
+  const end = new AbortController();
+  let timer = 0;
+  function wait() {
+    clearTimeout(timer);
+    if (patience) timer = window.setTimeout(() => end.abort(), patience);
+  }
+  try {
+    wait();
+    const response = await ask(path, AbortSignal.any(signal ? [signal, end.signal] : [end.signal]), body);
+    if (!response.body) return;
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    let rest = "";
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      heard();
+      wait();
+      const lines = (rest + chunk.value).split("\n");
+      rest = lines.pop() ?? "";
+      for (const line of lines) {
+        if (line.startsWith(": ") && line !== ": keep-alive") onComment?.(line.slice(2));
+        if (!/^(data: )?\{/.test(line)) continue;
+        const data = JSON.parse(line.slice(line.indexOf("{")));
+        if (data.error) throw new Refusal(data.error);
+        yield data;
+      }
     }
+  } catch (failure) {
+    end.abort();
+    throw failure;
+  } finally {
+    clearTimeout(timer);
   }
 }

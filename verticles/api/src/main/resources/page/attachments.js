@@ -1,12 +1,15 @@
 // The files that go with the next message: picked, dropped or pasted.
 
+import { ask, insist, Refusal, reasonOf } from "./api.js";
 import { button, byId, element } from "./dom.js";
-import { bytes } from "./format.js";
+import { bytes, decoded } from "./format.js";
 
 /** @typedef {{name: string, text?: string, picture?: string}} Attachment a picture is a data: address */
 
 const MOST_TEXT_BYTES = 1e6;
-/** A browser stores about 5 MB for all conversations, so photographs are scaled down. */
+/** The machine's own limit. It would break off a much larger upload before the browser has read why. */
+const MOST_PDF_BYTES = 20 * 2 ** 20;
+/** A picture is sent again with every later question, so photographs are scaled down. */
 const LONGEST_SIDE = 1280;
 
 const picker = byId("files", HTMLInputElement);
@@ -16,6 +19,8 @@ const refusals = byId("not-attached", HTMLElement);
 export class Attachments {
   /** @type {Attachment[]} */
   files = [];
+  /** @type {Map<File, AbortController>} */
+  #reading = new Map();
   #sees;
   #onChange;
 
@@ -39,6 +44,10 @@ export class Attachments {
     });
   }
 
+  get isReading() {
+    return this.#reading.size > 0;
+  }
+
   clear() {
     refusals.replaceChildren();
     this.#set([]);
@@ -52,27 +61,42 @@ export class Attachments {
     if (!given?.length) return;
     event.preventDefault();
     refusals.replaceChildren();
-    for (const file of [...given]) {
-      const reading = /^image\/(?!svg)/.test(file.type) ? readPicture(file, this.#sees()) : readText(file);
-      await reading.then(
-        (read) => this.#set([...this.files, read]),
-        ({ message }) => refusals.append(element("p", {}, `${file.name}: ${message}`)),
-      );
+    const readings = [...given].map((file) => ({ file, stop: new AbortController() }));
+    for (const { file, stop } of readings) this.#reading.set(file, stop);
+    this.#set(this.files);
+    for (const { file, stop } of readings) {
+      const made = await read(file, this.#sees(), stop.signal).catch(({ message }) => {
+        if (!stop.signal.aborted)
+          refusals.append(element("p", {}, message.startsWith(file.name) ? message : `${file.name}: ${message}`));
+      });
+      this.#set(this.#reading.delete(file) && made ? [...this.files, made] : this.files);
     }
   }
 
   /** @param {Attachment[]} files */
   #set(files) {
     this.files = files;
+    /** @type {(name: string, remove: () => void, ...shown: (Node | string)[]) => HTMLElement} */
+    const entry = (name, remove, ...shown) =>
+      element("li", {}, ...shown, button("×", remove, { "aria-label": `Remove ${name}` }));
     list.replaceChildren(
       ...files.map((file) =>
-        element(
-          "li",
-          {},
+        entry(
+          file.name,
+          () => this.#set(files.filter((other) => other !== file)),
           file.picture ? preview(file) : file.name,
-          button("×", () => this.#set(files.filter((other) => other !== file)), {
-            "aria-label": `Remove ${file.name}`,
-          }),
+        ),
+      ),
+      ...[...this.#reading].map(([file, stop]) =>
+        entry(
+          file.name,
+          () => {
+            stop.abort();
+            this.#reading.delete(file);
+            this.#set(files);
+          },
+          `Reading ${file.name} …`,
+          element("progress", { "aria-label": `Reading ${file.name}` }),
         ),
       ),
     );
@@ -86,23 +110,47 @@ export const preview = ({ name, text = "", picture }) =>
     ? element("img", { src: picture, alt: name })
     : element("details", {}, element("summary", {}, name), element("pre", { tabindex: "0" }, text));
 
+/**
+ * @param {File} file
+ * @param {boolean} sees
+ * @param {AbortSignal} signal
+ * @returns {Promise<Attachment>}
+ */
+async function read(file, sees, signal) {
+  if (/^image\/(?!svg)/.test(file.type)) return readPicture(file, sees);
+  const isPdf = /\.pdf$/i.test(file.name) || (await file.slice(0, 5).text()) === "%PDF-";
+  return isPdf ? readPdf(file, signal) : readText(file);
+}
+
+/**
+ * @param {File} file is read by the machine, which keeps nothing of it
+ * @param {AbortSignal} signal
+ */
+async function readPdf(file, signal) {
+  if (file.size > MOST_PDF_BYTES)
+    throw new Error(`It has more than ${MOST_PDF_BYTES >> 20} MiB. Attach only the pages that you need.`);
+  const reader = new FileReader();
+  reader.readAsDataURL(new Blob([await file.arrayBuffer()]));
+  await new Promise((resolve) => reader.addEventListener("loadend", resolve));
+  const body = { name: file.name, data: String(reader.result).split(",")[1] ?? "" };
+  try {
+    const { text } = await insist(signal, async () => (await ask("v1/shoal/documents", signal, body)).json());
+    return { name: file.name, text };
+  } catch (failure) {
+    // A refusal begins with the file's name, whose case must stay.
+    throw failure instanceof Refusal && failure.message.startsWith(file.name)
+      ? new Error(`${failure.message}.`)
+      : new Error(reasonOf(failure));
+  }
+}
+
 /** @param {File} file */
 async function readText(file) {
   if (file.size > MOST_TEXT_BYTES)
     throw new Error(`It has more than ${bytes(MOST_TEXT_BYTES)}. Attach a part of its text.`);
   const text = decoded(new Uint8Array(await file.arrayBuffer()));
-  if (text.includes("\0") || text.startsWith("%PDF-")) throw new Error("It is no text file. Save it as text first.");
+  if (text.includes("\0")) throw new Error("It is no text file. Save it as text or as a PDF first.");
   return { name: file.name, text };
-}
-
-/** @param {Uint8Array} content UTF-8, UTF-16 with its byte order mark, or what older Windows programs write */
-function decoded(content) {
-  const encoding = { "255,254": "utf-16le", "254,255": "utf-16be" }[content.subarray(0, 2).join()];
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(content);
-  } catch {
-    return new TextDecoder("windows-1252").decode(content);
-  }
 }
 
 /**

@@ -3,10 +3,11 @@
 import { Attachments, preview } from "./attachments.js";
 import * as conversations from "./conversations.js";
 import { button, byId, copyButton, element, update } from "./dom.js";
-import { sentence } from "./format.js";
-import { showGauge } from "./gauge.js";
+import { sentence, waited } from "./format.js";
+import { showGauge, tooLong } from "./gauge.js";
 import { markdown } from "./markdown.js";
 import { awaited, sees, write } from "./reply.js";
+import { isLost, others } from "./way.js";
 
 /**
  * @import { Conversation, Message } from "./conversations.js"
@@ -22,11 +23,15 @@ const touch = matchMedia("(pointer: coarse)");
 
 /** The model may be computing on this machine, so drawing takes at most this share of the time. */
 const DRAWING_SHARE = 0.1;
+/** A phone may end a page without warning, so a growing answer is stored every few seconds. */
+const KEEP_SECONDS = 3;
 
 export class Chat {
   conversation = conversations.create();
   /** @type {AbortController | undefined} */
   #running;
+  /** When the running answer was asked for, or last grew. */
+  #newsAt = 0;
   #settings;
   #onKept;
   #attachments = new Attachments(
@@ -57,10 +62,15 @@ export class Chat {
       ({ key }) => key === "Escape" && !document.querySelector("dialog[open]") && this.stop(),
     );
     addEventListener("pagehide", () => this.stop());
-    addEventListener("storage", (event) => {
-      if (this.#running || !event.key?.endsWith(this.conversation.id)) return;
-      this.open(conversations.find(this.conversation.id) ?? conversations.create());
-    });
+    conversations.onChange((id) => id === this.conversation.id && this.reread());
+  }
+
+  /** Shows the open conversation as it is stored now. */
+  reread() {
+    const stored = conversations.find(this.conversation.id);
+    if (this.#running || JSON.stringify(stored?.messages ?? []) === JSON.stringify(this.conversation.messages)) {
+      this.conversation.title = stored?.title;
+    } else this.open(stored ?? conversations.create());
   }
 
   /** @param {Conversation} conversation */
@@ -88,7 +98,9 @@ export class Chat {
   #showComposer() {
     const model = this.#settings()?.model;
     send.textContent = this.#running ? "Stop" : "Send";
-    send.disabled = !this.#running && !model;
+    send.disabled = !this.#running && (!model || this.#attachments.isReading);
+    const warning = tooLong(this.#draft(), model?.context_length ?? 0);
+    update(byId("too-long", HTMLElement), warning ? [element("p", {}, warning)] : []);
     list.classList.toggle("cannot-ask", !model || Boolean(this.#running));
     showGauge([...this.conversation.messages, this.#draft()], model?.context_length);
   }
@@ -100,6 +112,7 @@ export class Chat {
 
   #send() {
     if (this.#running || !(prompt.value.trim() || this.#attachments.files.length) || !this.#settings()) return;
+    if (this.#attachments.isReading) return;
     this.conversation.messages.push(this.#draft(), { role: "assistant", content: "" });
     prompt.value = "";
     this.#attachments.clear();
@@ -121,15 +134,22 @@ export class Chat {
     const running = new AbortController();
     this.conversation.messages = [...history, reply];
     this.#running = running;
+    this.#newsAt = Date.now();
     this.#keep();
     this.#showAll();
-    await write(
-      history,
-      reply,
-      settings,
-      running.signal,
-      throttled(() => this.#running && this.#showLast()),
-    );
+    const draw = throttled(() => this.#running && this.#showLast());
+    let seconds = 0;
+    const clock = setInterval(() => {
+      if (this.#running !== running) return;
+      if (++seconds % KEEP_SECONDS === 0 && Date.now() - this.#newsAt < 1000 * KEEP_SECONDS)
+        conversations.keep(this.conversation);
+      draw();
+    }, 1000);
+    await write(history, reply, settings, running.signal, () => {
+      if (!awaited.has(reply)) this.#newsAt = Date.now();
+      draw();
+    });
+    clearInterval(clock);
     // A retry that brought nothing must not cost the answer that was there.
     if (this.#running === running && reply.error && !reply.content && before?.content)
       Object.assign(reply, before, { error: reply.error });
@@ -170,12 +190,14 @@ export class Chat {
     field.selectionStart = field.value.length;
   }
 
-  #keep() {
-    const last = this.conversation.messages.at(-1);
-    if (!conversations.keep(this.conversation) && last) {
-      last.error ??= "The browser did not store this conversation. Delete old ones, or allow site data.";
-    }
+  async #keep() {
+    const { conversation } = this;
+    const kept = conversations.keep(conversation);
     this.#onKept();
+    const last = conversation.messages.at(-1);
+    if ((await kept) || !last) return;
+    last.error ??= "The browser did not store this conversation. Export it, and delete old ones or allow site data.";
+    if (conversation === this.conversation) this.#showLast();
   }
 
   #showAll() {
@@ -209,9 +231,7 @@ export class Chat {
       new Text(message.thought),
     ]);
     update(answer, markdown(message.content));
-    const unbegun = message.content || message.thought ? "" : whyWaiting(this.#settings()?.model);
-    const paused = awaited.get(message);
-    const waiting = paused && !this.#settings()?.model.reason ? sentence(paused) : unbegun;
+    const waiting = busy ? whyWaiting(message, this.#newsAt, this.#settings()?.model) : "";
     footer.replaceChildren(...(busy ? [element("small", {}, waiting)] : this.#footer(message, last, edit)));
   }
 
@@ -229,10 +249,20 @@ export class Chat {
   }
 }
 
-/** @param {Settings["model"]} [model] */
-function whyWaiting(model) {
-  if (model?.reason) return sentence(model.reason);
-  return model?.ready ? "Reading the conversation …" : "Waiting for the model …";
+/**
+ * @param {Message} reply
+ * @param {number} since its last news
+ * @param {Settings["model"]} [model]
+ */
+function whyWaiting(reply, since, model) {
+  if (isLost) return `${others().length ? "Looking for another machine" : "Waiting for Shoal"} …${waited(since)}`;
+  const hasBegun = reply.content || reply.thought;
+  const told = (hasBegun ? undefined : model?.reason) || awaited.get(reply);
+  if (told) return sentence(told);
+  if (hasBegun) return waited(since) && `Waiting for the next word …${waited(since)}`;
+  if (!model?.ready) return `Waiting for the model …${waited(since)}`;
+  const beside = (model.requests ?? 0) > 1 ? ", in turn with other requests" : "";
+  return `Reading the conversation${beside} …${waited(since)}`;
 }
 
 /**

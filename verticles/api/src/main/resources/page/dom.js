@@ -34,17 +34,17 @@ export function button(label, action, attributes = {}) {
   return made;
 }
 
-/** @param {string} text */
-export function copyButton(text) {
-  const made = button("Copy", () => {
+/** @param {string | (() => string)} text */
+export function copyButton(text, label = "Copy") {
+  const made = button(label, () => {
     // navigator.clipboard does not exist on plain HTTP, which is how a phone reaches the swarm.
-    const field = element("textarea", { readonly: "" }, text);
+    const field = element("textarea", { readonly: "" }, typeof text === "string" ? text : text());
     made.after(field);
     field.select();
     made.textContent = document.execCommand("copy") ? "Copied" : "Copy failed";
     field.remove();
     made.focus();
-    setTimeout(() => made.replaceChildren("Copy"), 1500);
+    setTimeout(() => made.replaceChildren(label), 1500);
   });
   return made;
 }

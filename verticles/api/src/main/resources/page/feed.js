@@ -1,6 +1,7 @@
 // Follows /v1/shoal/events, whose fields docs/operate/PAGE-ROUTES.md explains.
 
-import { events } from "./api.js";
+import { events, Refusal } from "./api.js";
+import { check, isLost, wayNews } from "./way.js";
 
 /**
  * @typedef {[first: number, last: number]} Layers
@@ -68,12 +69,16 @@ export function follow(model, show) {
       timer = window.setTimeout(connect, RETRY_MILLIS);
     } catch (failure) {
       if (signal.aborted) return;
-      console.warn(failure);
+      if (!(failure instanceof Refusal)) {
+        console.warn(failure);
+        check();
+      }
       lost(RETRY_MILLIS);
     }
   }
 
   document.addEventListener("visibilitychange", connect);
+  wayNews.addEventListener("change", () => (isLost ? show(undefined) : connect()));
   connect();
   return connect;
 }

@@ -22,3 +22,25 @@ export const sentence = (text) =>
 
 /** @param {number} share 0 to 1 */
 export const percent = (share) => `${Math.round(100 * share)} %`;
+
+/** @param {number} seconds since the epoch */
+export function ago(seconds) {
+  const minutes = Math.floor((Date.now() / 1000 - seconds) / 60);
+  if (minutes < 2) return "just now";
+  if (minutes < 120) return `${minutes} minutes ago`;
+  return minutes < 48 * 60 ? `${Math.floor(minutes / 60)} hours ago` : `${Math.floor(minutes / 1440)} days ago`;
+}
+
+/** @param {number} since by Date.now(); a short wait needs no clock */
+export const waited = (since) =>
+  Date.now() - since < 3000 ? "" : ` ${Math.floor((Date.now() - since) / 1000)}\u00a0s`;
+
+/** @param {Uint8Array} content UTF-8, UTF-16 with its byte order mark, or what older Windows programs write */
+export function decoded(content) {
+  const encoding = { "255,254": "utf-16le", "254,255": "utf-16be" }[content.subarray(0, 2).join()];
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(content);
+  } catch {
+    return new TextDecoder("windows-1252").decode(content);
+  }
+}

@@ -6,6 +6,24 @@ import { byId } from "./dom.js";
 const CHARACTERS_PER_TOKEN = 4;
 
 /**
+ * @param {import("./conversations.js").Message} message
+ * @param {number} context
+ * @returns {string} a warning if its documents alone are unlikely to fit, else nothing
+ */
+export function tooLong({ files = [] }, context) {
+  const texts = files.filter(({ text }) => text);
+  const tokens = Math.ceil(texts.reduce((sum, { text = "" }) => sum + text.length, 0) / CHARACTERS_PER_TOKEN);
+  if (!context || tokens <= context) return "";
+  const counts = `about ${tokens.toLocaleString("en")} tokens, and it reads ${context.toLocaleString("en")}`;
+  return `${namesOf(texts)} too long for this model: ${counts}. ${SHORTEN}`;
+}
+
+export const SHORTEN = "Attach a part, or choose a model with a longer context.";
+
+/** @param {{name: string}[]} files */
+export const namesOf = (files) => `${files.map(({ name }) => name).join(" and ")} ${files.length > 1 ? "are" : "is"}`;
+
+/**
  * The server has counted up to the last finished answer. What follows it is estimated.
  * @param {import("./conversations.js").Message[]} messages
  * @param {number} [context]

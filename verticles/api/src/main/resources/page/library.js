@@ -3,11 +3,12 @@
 import { ask, events, lookUp, reasonOf } from "./api.js";
 import { button, byId, element, update } from "./dom.js";
 import { bytes, dotted, percent, sentence } from "./format.js";
-import { models, store } from "./models.js";
+import { mayChange, models, store } from "./models.js";
+import { me } from "./person.js";
 
 /**
  * @import { Disk, Stored } from "./models.js"
- * @typedef {{name: string, size: number, licence: string}} Offer
+ * @typedef {{name: string, size: number, licence: string, fits?: boolean, fit?: string, speed?: string, embeds?: boolean}} Offer
  * @typedef {{status?: string, completed?: number, total?: number}} Progress
  */
 
@@ -40,8 +41,8 @@ export class Library {
     opener.hidden = !store;
     opener.textContent = dotted("Models", pull?.total && percent((pull.completed ?? 0) / pull.total));
     if (!store || !dialog.open) return;
-    form.hidden = !store.may_change;
-    byId("models-fixed", HTMLElement).hidden = store.may_change;
+    form.hidden = !mayChange();
+    byId("models-fixed", HTMLElement).hidden = mayChange();
     const names = [...new Set([...store.models.map(({ name }) => name), ...this.#pulls.keys()])];
     const list = byId("stored", HTMLElement);
     // Rows stay while their progress changes, or a click on a button could be lost.
@@ -60,20 +61,29 @@ export class Library {
     dialog.showModal();
     this.show();
     this.#refresh();
-    lookUp("v1/shoal/catalogue").then((found) => {
-      this.#catalogue = /** @type {{models: Offer[]} | undefined} */ (found)?.models ?? [];
-      this.show();
-    }, console.warn);
+    const status = byId("catalogue-status", HTMLElement);
+    status.textContent = this.#catalogue.length ? "" : "Finding out which models fit on these machines …";
+    lookUp("v1/shoal/catalogue").then(
+      (found) => {
+        this.#catalogue = /** @type {{models: Offer[]} | undefined} */ (found)?.models ?? [];
+        status.textContent = "";
+        this.show();
+      },
+      (failure) => status.replaceChildren(reasonOf(failure)),
+    );
   }
 
   /** @param {Offer} offer */
-  #suggestion({ name, size, licence }) {
+  #suggestion({ name, size, licence, fits, fit, speed, embeds }) {
     const choice = button(name, () => {
       field.value = name;
       field.focus();
       this.show();
     });
-    choice.append(element("small", {}, dotted(bytes(size), licence)));
+    choice.append(
+      element("small", {}, dotted(bytes(size), licence)),
+      element("small", { "data-fits": String(fits) }, dotted(fit, speed, embeds && "for search, not for chat")),
+    );
     return element("li", {}, choice);
   }
 
@@ -117,9 +127,9 @@ export class Library {
         this.#pulls.delete(name);
         return ask("api/delete", undefined, { model: name, sources_only }, "DELETE");
       });
-    if (isLoaded)
+    if (isLoaded && me?.may_manage)
       yield offer("Unload", () => this.#attempt(() => ask("api/generate", undefined, { model: name, keep_alive: 0 })));
-    if (!store?.may_change) return;
+    if (!mayChange()) return;
     // An address is listed without its query, and may need the terminal's rights.
     if (state === "failed" && !name.includes("://")) yield offer("Retry", () => this.#pull(name));
     if (state === "ready" && disks.some((disk) => disk.source_bytes))

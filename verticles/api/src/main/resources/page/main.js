@@ -3,21 +3,28 @@
 import { announceTo } from "./announce.js";
 import { Chat } from "./chat.js";
 import * as conversations from "./conversations.js";
-import { byId, element, update } from "./dom.js";
+import { button, byId, element, update } from "./dom.js";
 import { follow } from "./feed.js";
 import { sentence } from "./format.js";
 import { Library } from "./library.js";
 import { followMembers } from "./members.js";
 import { Menu } from "./menu.js";
 import { chosenModel, followModels, NOT_LOADED, store } from "./models.js";
+import { followPeople } from "./people.js";
+import { askForKey, followPerson, keyProblem } from "./person.js";
 import { currentSettings, restoreSettings } from "./settings.js";
 import { load, save } from "./storage.js";
 import { showNoPipeline, showSwarm } from "./swarm.js";
 import { offerModel } from "./tab.js";
+import { others } from "./way.js";
 
 const UNREACHABLE = {
   message: "Shoal does not answer",
   remedy: "Start it again, or check the network. This page reconnects by itself.",
+};
+const SEARCHING = {
+  message: "The machine that this page asked does not answer",
+  remedy: "Looking for another one. If this lasts, check the network.",
 };
 
 /** A model that is loading is not ready, which is worth a warning only if it lasts. */
@@ -28,7 +35,8 @@ const fold = byId("fold", HTMLElement);
 /** @type {Chat} */
 const chat = new Chat(currentSettings, () => menu.show());
 const menu = new Menu(chat, open);
-const library = new Library(followModels(showChosenModel));
+const refreshModels = followModels(showChosenModel);
+const library = new Library(refreshModels);
 const reconnect = follow(() => chosenModel()?.id ?? "", showFeed);
 /** @type {string | undefined} */
 let followed;
@@ -51,9 +59,6 @@ function foldSwarm(folded) {
 
 /** @param {string} id of a stored conversation; any other opens a new one */
 function open(id) {
-  const { id: shown, messages } = chat.conversation;
-  const isUnstored = messages.length > (conversations.find(shown)?.messages.length ?? 0);
-  if (id !== shown && isUnstored && !confirm("The browser has not stored this conversation. Leave it anyway?")) return;
   showView("chat");
   if (id !== chat.conversation.id) chat.open(conversations.find(id) ?? conversations.create());
   menu.show();
@@ -68,14 +73,26 @@ function showFeed(swarm) {
   fileInFeed = swarm?.model;
   if (rests || !swarm?.problem) untroubledAt = Date.now();
   const isLoading = store && model?.state !== "loaded" && Date.now() - untroubledAt < LOADING_MILLIS;
-  const problem = !swarm ? UNREACHABLE : rests || isLoading ? null : swarm.problem;
-  update(
-    byId("problem", HTMLElement),
-    problem ? [element("b", {}, sentence(problem.message)), new Text(` ${problem.remedy}`)] : [],
-  );
+  showProblem(swarm ? (rests || isLoading ? null : swarm.problem) : others().length ? SEARCHING : UNREACHABLE);
   if (rests) showNoPipeline(model);
   else showSwarm(swarm);
   announceTo(model && !rests && swarm?.stages.some(({ experts }) => experts) ? model.id : "");
+}
+
+/** @param {import("./feed.js").Problem | null} ofSwarm a refused key comes first, since it hides the swarm */
+function showProblem(ofSwarm) {
+  const ofKey = keyProblem();
+  const problem = ofKey ?? ofSwarm;
+  const shown = problem ? [element("b", {}, sentence(problem.message)), new Text(` ${problem.remedy} `)] : [];
+  update(byId("problem", HTMLElement), ofKey ? [...shown, button("Enter a link or key", () => askForKey())] : shown);
+}
+
+/** Lets the page open while its machine is off. Browsers allow that only by HTTPS and on localhost. */
+async function keepShell() {
+  if (!navigator.serviceWorker) return;
+  await navigator.serviceWorker.register("page/worker.js", { scope: "./" }).catch(console.warn);
+  const files = performance.getEntriesByType("resource").map(({ name }) => name);
+  (await navigator.serviceWorker.ready).active?.postMessage(files);
 }
 
 function showChosenModel() {
@@ -93,7 +110,20 @@ function showChosenModel() {
 
 restoreSettings();
 followMembers();
+followPeople();
+followPerson(() => {
+  if (keyProblem()) showProblem(null);
+  refreshModels();
+});
 foldSwarm(load("folded") !== null);
 fold.addEventListener("click", () => foldSwarm(!document.body.classList.contains("folded")));
 for (const view of views) view.addEventListener("click", () => showView(view.value));
-open(location.hash.slice(1));
+const wanted = location.hash.slice(1);
+conversations.loaded.then(() => {
+  byId("menu-status", HTMLElement).replaceChildren();
+  // The user may have been quicker than the browser's storage.
+  if (!chat.conversation.messages.length) chat.open(conversations.find(wanted) ?? chat.conversation);
+  menu.show();
+});
+if (document.readyState === "complete") keepShell();
+else addEventListener("load", keepShell);

@@ -3,6 +3,8 @@
 import { ask, lookUp, reasonOf, repeat } from "./api.js";
 import { byId, copyButton, element, update } from "./dom.js";
 import { dotted } from "./format.js";
+import { isPersonal } from "./key.js";
+import { qrCode } from "./qr.js";
 
 /**
  * @typedef {{name: string, role: string, online: boolean}} Member
@@ -11,7 +13,6 @@ import { dotted } from "./format.js";
  */
 
 const REFRESH_MILLIS = 5000;
-const MODULE_PIXELS = 6;
 const LOCAL_ONLY = "This swarm listens on loopback, so only this machine can join. Start it without --listen-addr.";
 
 const dialog = byId("invite-dialog", HTMLDialogElement);
@@ -28,6 +29,7 @@ export function followMembers() {
   dialog.addEventListener("close", () => result.replaceChildren());
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
+    result.replaceChildren("Making the invitation …");
     try {
       const answer = await ask("v1/shoal/invitations", undefined, Object.fromEntries(new FormData(form)));
       showInvitation(await answer.json());
@@ -42,8 +44,9 @@ function show(roster) {
   byId("roster", HTMLElement).hidden = !roster;
   if (!roster) return;
   invite.hidden = !roster.may_invite;
-  byId("invite-elsewhere", HTMLElement).hidden = roster.invites_here;
-  byId("invite-unproven", HTMLElement).hidden = roster.may_invite || !roster.invites_here;
+  byId("open-people", HTMLElement).hidden = !roster.may_invite;
+  byId("invite-elsewhere", HTMLElement).hidden = isPersonal() || roster.invites_here;
+  byId("invite-unproven", HTMLElement).hidden = isPersonal() || roster.may_invite || !roster.invites_here;
   update(
     byId("members", HTMLElement),
     roster.members.map(({ name, role, online }) =>
@@ -59,21 +62,11 @@ function show(roster) {
 
 /** @param {Invitation} invitation */
 function showInvitation({ code, qr, local_only }) {
-  const side = String(qr.length);
-  const canvas = element("canvas", {
-    width: side,
-    height: side,
-    role: "img",
-    "aria-label": "The invitation as a QR code",
-  });
-  canvas.style.width = `${MODULE_PIXELS * qr.length}px`;
-  const pen = canvas.getContext("2d");
-  for (const [y, row] of qr.entries()) for (const { index } of row.matchAll(/1/g)) pen?.fillRect(index, y, 1, 1);
   const command = `shoal join ${code}`;
   const copy = copyButton(command);
   form.hidden = true;
   result.replaceChildren(
-    canvas,
+    qrCode(qr, "The invitation as a QR code"),
     element("p", {}, "Run this on the other machine:"),
     element("div", { class: "row" }, element("code", {}, command), copy),
     element("small", {}, "It admits one machine within 24 hours. Keep it as secret as a password."),

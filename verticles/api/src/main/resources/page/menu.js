@@ -1,11 +1,14 @@
-// The list of conversations: search, rename, export and delete.
+// The list of conversations: search, rename, export, import and delete.
 
+import { exportAll, exportOne, importAll } from "./backup.js";
 import * as conversations from "./conversations.js";
 import { button, byId, element, update } from "./dom.js";
 
 /** @import { Conversation } from "./conversations.js" */
 
 const search = byId("search", HTMLInputElement);
+const picker = byId("import-file", HTMLInputElement);
+const status = byId("menu-status", HTMLElement);
 
 /** @param {string} text */
 const folded = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
@@ -15,28 +18,42 @@ export class Menu {
   #open;
 
   /**
-   * @param {{conversation: Conversation}} chat
+   * @param {{conversation: Conversation, reread: () => void}} chat
    * @param {(id: string) => void} open
    */
   constructor(chat, open) {
     this.#chat = chat;
     this.#open = open;
     search.addEventListener("input", () => this.show());
-    addEventListener("storage", () => this.show());
+    conversations.onChange(() => this.show());
+    byId("export-all", HTMLElement).addEventListener("click", () => exportAll(conversations.all()));
+    byId("import", HTMLElement).addEventListener("click", () => picker.click());
+    picker.addEventListener("change", () => this.#import());
     byId("new-chat", HTMLElement).addEventListener("click", () => open(""));
+  }
+
+  async #import() {
+    const [file] = picker.files ?? [];
+    if (!file) return;
+    Object.assign(status, { className: "", textContent: `Importing ${file.name} …` });
+    await importAll(file).then(
+      (done) => status.replaceChildren(done),
+      ({ message }) => Object.assign(status, { className: "error", textContent: `${file.name}: ${message}` }),
+    );
+    picker.value = "";
+    this.#chat.reread();
+    this.show();
   }
 
   show() {
     const words = folded(search.value).match(/\S+/g);
     const all = conversations.all();
-    // One that the browser has refused to store can still be exported.
-    const { conversation } = this.#chat;
-    if (conversation.messages.length && !all.some((each) => each.id === conversation.id)) all.unshift(conversation);
     const found = all.filter(({ title, messages }) => {
       if (!words) return true;
       const text = folded([title, ...messages.map(conversations.fullText)].join("\n"));
       return words.every((word) => text.includes(word));
     });
+    byId("export-all", HTMLButtonElement).disabled = !all.length;
     search.hidden = !all.length && !words;
     byId("not-found", HTMLElement).hidden = !words || found.length > 0;
     update(
@@ -53,10 +70,10 @@ export class Menu {
    */
   #entry(id, title) {
     const isOpen = id === this.#chat.conversation.id;
-    const remove = () => {
+    const remove = async () => {
       if (!confirm(`Delete "${title}"?`)) return;
       if (isOpen) this.#open("");
-      conversations.remove(id);
+      await conversations.remove(id);
       this.show();
     };
     const rename = () => {
@@ -75,24 +92,9 @@ export class Menu {
             "small",
             {},
             button("Rename", rename),
-            button("Export", () => download(this.#chat.conversation)),
+            button("Export", () => exportOne(this.#chat.conversation)),
           )
         : "",
     );
   }
-}
-
-/** @param {Conversation} conversation */
-function download(conversation) {
-  const title = conversations.titleOf(conversation);
-  const parts = conversation.messages.flatMap((message) => [
-    message.role === "user" ? "## You" : "## The model",
-    message.thought?.trim().replace(/^/gm, "> "),
-    ...(message.files ?? []).map(({ picture }) => picture && `![](${picture})`),
-    conversations.fullText(message),
-  ]);
-  const text = `# ${title}\n\n${parts.filter(Boolean).join("\n\n")}\n`;
-  const href = URL.createObjectURL(new Blob([text], { type: "text/markdown" }));
-  element("a", { href, download: `${title}.md` }).click();
-  URL.revokeObjectURL(href);
 }

@@ -1,15 +1,17 @@
 // The swarm's models, and the picker that chooses one.
 
-import { lookUp, repeat } from "./api.js";
+import { lookUp, reasonOf, repeat } from "./api.js";
 import { byId, element, update } from "./dom.js";
+import { refusal } from "./key.js";
+import { me } from "./person.js";
 import { chats } from "./reply.js";
 import { load, save } from "./storage.js";
 
 /**
  * @typedef {{size: number, quantization: string}} Meta
  * @typedef {{id: string, ready: boolean, capabilities: string[], context_length?: number, meta?: Meta}} Card
- * @typedef {{name: string, state: string, reason?: string}} Load
- * @typedef {Card & {file: string, state: string, reason?: string, takesRequests: boolean}} Model
+ * @typedef {{name: string, state: string, reason?: string, requests: number}} Load
+ * @typedef {Card & {file: string, state: string, reason?: string, requests?: number, takesRequests: boolean}} Model
  * @typedef {{machine: string, online: boolean, bytes: number, source_bytes: number, linked_bytes: number}} Disk
  * @typedef {{name: string, file: string, source: string, size: number, state: string, reason?: string, completed: number, total: number, missing: string[], disks: Disk[]}} Stored
  * @typedef {{may_change: boolean, models: Stored[]}} Store
@@ -26,6 +28,10 @@ export let models = [];
 /** @type {Store | undefined} A role's process has none. */
 export let store;
 let wanted = load("model") ?? "";
+/** Why the list of models is not known; empty once it is. */
+let unlisted = "Asking the swarm for its models …";
+
+export const mayChange = () => Boolean(store?.may_change && me?.may_manage);
 
 /** @param {Model} model */
 const writes = ({ capabilities }) => !capabilities.length || capabilities.includes("completion");
@@ -51,8 +57,9 @@ export function followModels(onChange) {
     show();
     onChange();
   });
+  show();
   return repeat(REFRESH_MILLIS, async () => {
-    await refresh().catch(console.warn);
+    unlisted = await refresh().then(() => "", reasonOf);
     // The choice must not change under the user when another model is loaded.
     wanted = chosenModel()?.id ?? wanted;
     show();
@@ -78,6 +85,7 @@ async function refresh() {
       file,
       state: found?.state ?? otherwise,
       reason: found?.reason,
+      requests: found?.requests,
       takesRequests: card.ready || Boolean(loads),
     };
   });
@@ -100,13 +108,18 @@ function show() {
   state.textContent = chosen?.state ?? "";
   state.dataset.online = String(chosen?.ready);
   byId("hint", HTMLElement).textContent = hint(chosen);
-  byId("first-model", HTMLElement).hidden = Boolean(chosen) || !store?.may_change;
+  byId("first-model", HTMLElement).hidden = Boolean(chosen) || !mayChange();
 }
 
 /** @param {Model | undefined} model */
 function hint(model) {
+  if (refusal) return "Join the swarm with a link or a key first.";
+  if (!model && unlisted) return unlisted;
   if (!model && !store && !models.length) return "No model is known yet.";
-  if (!model) return models.length ? "No model here writes text." : "This swarm has no model yet.";
+  if (!model)
+    return models.length
+      ? "No model here writes text."
+      : `This swarm has no model yet.${me?.may_manage === false ? " Ask whoever runs Shoal to get one." : ""}`;
   const name = model.id;
   if (!model.takesRequests) return `${name} is not ready yet.`;
   if (!chats(model)) return `${name} has no chat template, so it continues your text. Try "Once upon a time".`;

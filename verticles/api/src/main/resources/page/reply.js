@@ -1,9 +1,12 @@
 // Asks the model for a reply, and writes it into its message as it comes.
 
-import { events, Refusal } from "./api.js";
+import { events, insist, Refusal } from "./api.js";
 import { fullText } from "./conversations.js";
-import { counted, dotted, rounded, sentence } from "./format.js";
+import { counted, dotted, percent, rounded, sentence } from "./format.js";
+import { namesOf, SHORTEN } from "./gauge.js";
+import { keyProblem } from "./person.js";
 import { generateByPeers } from "./tab.js";
+import { base } from "./way.js";
 
 /**
  * @import { Message } from "./conversations.js"
@@ -17,7 +20,7 @@ import { generateByPeers } from "./tab.js";
  */
 
 const FULL = "This conversation fills the model's context. Start a new chat, or send a shorter message.";
-const BROKEN = "The connection to the coordinator broke. Continue once it runs again.";
+const BROKEN = "The connection to Shoal breaks again and again. Check the network, and press Continue.";
 
 /**
  * What each running reply waits for. It is not kept with the conversation.
@@ -42,13 +45,27 @@ export async function write(history, reply, settings, signal, onGrowth) {
   try {
     await byPeers(history, reply, settings, signal, onGrowth);
     if (!reply.complete) await byHttp(history, reply, settings, signal, onGrowth);
-    if (!reply.complete) reply.error = BROKEN;
   } catch (failure) {
     if (signal.aborted) return;
-    if (!(failure instanceof Refusal)) reply.error = BROKEN;
-    else reply.error = failure.code === "context_length_exceeded" ? FULL : sentence(failure.message);
-    if (reply.error === FULL) reply.complete = true; // There is no room to go on.
+    reply.error = failure instanceof Refusal ? explain(failure, history[history.length - 1]) : BROKEN;
+    // There is no room to go on.
+    if (failure instanceof Refusal && failure.code === "context_length_exceeded") reply.complete = true;
+  } finally {
+    awaited.delete(reply);
   }
+}
+
+/**
+ * @param {Refusal} refusal
+ * @param {Message} question
+ */
+function explain({ code, status, message }, { files = [] }) {
+  const problem = status === 401 && keyProblem();
+  if (problem) return `${sentence(problem.message)} ${problem.remedy}`;
+  if (code !== "context_length_exceeded") return sentence(message);
+  const documents = files.filter(({ text }) => text);
+  if (!documents.length) return FULL;
+  return `${namesOf(documents)} too long for what is left of this model's context. ${SHORTEN} A new chat has the most room.`;
 }
 
 /**
@@ -72,45 +89,99 @@ async function byPeers(history, reply, settings, signal, onGrowth) {
   }
 }
 
-/** @type {typeof write} */
+/**
+ * Goes on through a broken connection or a dead machine. Sampling depends only on the seed and the position, so the same
+ * request gives the same text at any machine, and the part that is shown already is skipped. No machine keeps anything
+ * for that, and closing the connection still stops the generation.
+ * @type {typeof write}
+ */
 async function byHttp(history, reply, settings, signal, onGrowth) {
   const { model, temperature } = settings;
-  const body = {
-    model: model.id,
-    ...promptFields(history, reply, settings),
-    temperature,
-    max_tokens: 0,
-    stream: true,
-    stream_options: { include_usage: true },
-  };
-  /** @type {Run | undefined} */
-  let run;
-  /** @type {string | undefined} */
-  let shortContext;
+  const path = chats(model) ? "v1/chat/completions" : "v1/completions";
+  const seed = Math.floor(Math.random() * 2 ** 48);
+  const firstBase = base;
+  let start = { ...reply };
+  let isRepeated = false;
+  let isReworded = false;
   /** @param {string} what */
   const awaits = (what) => {
     awaited.set(reply, what);
     onGrowth();
   };
-  for await (const event of events(chats(model) ? "v1/chat/completions" : "v1/completions", signal, body, awaits)) {
-    awaited.delete(reply);
-    const {
-      choices: [choice],
-      shoal,
-      usage,
-      warnings,
-    } = /** @type {Chunk} */ (event);
-    reply.content += choice?.delta?.content ?? choice?.text ?? "";
-    reply.thought = (reply.thought ?? "") + (choice?.delta?.reasoning_content ?? "");
-    if (choice?.finish_reason) reply.complete = true;
-    if (choice?.finish_reason === "length") reply.error = FULL;
-    run ??= shoal;
-    shortContext ??= warnings?.find(({ code }) => code === "short_context")?.message;
-    if (usage) reply.tokens = usage.total_tokens;
-    if (run && usage) reply.note = dotted(describe(run, usage.completion_tokens), shortContext ?? "");
-    onGrowth();
+
+  /**
+   * @param {number} patience
+   * @param {() => void} onProgress
+   * @returns {Promise<boolean>} false where the text differs from the shown one, as it may on a GPU after a CPU
+   */
+  async function attempt(patience, onProgress) {
+    const body = {
+      model: model.id,
+      ...promptFields(history, start, settings),
+      temperature,
+      seed,
+      max_tokens: 0,
+      stream: true,
+      stream_options: { include_usage: true },
+    };
+    const again = base === firstBase ? "The connection broke" : "Another machine has taken over";
+    if (isRepeated) awaits(`${again}. Reading the conversation again`);
+    isRepeated = true;
+    let { content, thought = "" } = start;
+    /** @type {Run | undefined} */
+    let run;
+    /** @type {string | undefined} */
+    let shortContext;
+    const leave = new AbortController();
+    for await (const event of events(path, AbortSignal.any([signal, leave.signal]), body, awaits, patience)) {
+      const {
+        choices: [choice],
+        shoal,
+        usage,
+        warnings,
+      } = /** @type {Chunk} */ (event);
+      content += choice?.delta?.content ?? choice?.text ?? "";
+      thought += choice?.delta?.reasoning_content ?? "";
+      const shown = reply.content.length + (reply.thought?.length ?? 0);
+      const written = content.length + thought.length;
+      const agrees = agree(content, reply.content) && agree(thought, reply.thought ?? "");
+      if (!agrees || (written < shown && choice?.finish_reason)) {
+        leave.abort();
+        return false;
+      }
+      if (written < shown) {
+        if (written) awaits(`${again}. Catching up with the text so far: ${percent(written / shown)}`);
+        continue;
+      }
+      if (written > shown) onProgress();
+      if (written) awaited.delete(reply);
+      Object.assign(reply, { content, thought });
+      if (choice?.finish_reason) reply.complete = true;
+      if (choice?.finish_reason === "length") reply.error = FULL;
+      run ??= shoal;
+      shortContext ??= warnings?.find(({ code }) => code === "short_context")?.message;
+      if (usage) reply.tokens = usage.total_tokens;
+      if (run && usage)
+        reply.note = dotted(
+          describe(run, usage.completion_tokens),
+          base !== firstBase && "went on at another machine",
+          isReworded && "went on in other words",
+          shortContext,
+        );
+      onGrowth();
+    }
+    if (!reply.complete) throw new Error("The stream ended early.");
+    return true;
+  }
+
+  while (!(await insist(signal, async (...given) => reply.complete || attempt(...given)))) {
+    start = { ...reply };
+    isReworded = true;
   }
 }
+
+/** @type {(a: string, b: string) => boolean} whether one is the start of the other */
+const agree = (a, b) => a.startsWith(b) || b.startsWith(a);
 
 /**
  * @param {Message[]} history

@@ -178,7 +178,7 @@ public final class ApiVerticle extends VerticleBase {
         rights.guard(router);
         int guards = router.getRoutes().size();
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
-        new PageFiles(peerRoute.sources()).mount(router);
+        new PageFiles(peerRoute::sources).mount(router);
         new PeopleRoutes(bus, bodies, keys, people).mount(router);
         var traced = new HashSet<String>();
         if (tracer.isOn()) {

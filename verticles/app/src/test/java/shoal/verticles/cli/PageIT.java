@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.Models;
 
-/** Runs the scripts of src/test/page, which visit the page of {@code shoal up} in Chromium. */
+/** Runs the scripts of src/test/page, which visit the page in browsers: that of {@code shoal up}, or of scripted machines. */
 final class PageIT {
     @Test
     void aUserChatsAndWatchesTheSwarm(@TempDir Path directory) throws Exception {
@@ -52,12 +52,17 @@ final class PageIT {
         run("models.test.js", directory, seeing);
     }
 
+    @Test
+    void aPhoneBearsWhatBefallsItsMachinesAndItsStorage(@TempDir Path directory) throws Exception {
+        run("phone.test.js", directory, Program.REPOSITORY.resolve("verticles/api/target/classes/page"));
+    }
+
     private static void run(String script, Path directory) throws Exception {
         PublishedModels.requireSmol();
         run(script, directory, Models.resolve(PublishedModels.SMOL));
     }
 
-    private static void run(String script, Path directory, Path model) throws Exception {
+    private static void run(String script, Path directory, Path input) throws Exception {
         Path chromium = BrowserPrograms.chromium();
         Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
@@ -70,7 +75,7 @@ final class PageIT {
                         "--test-reporter=tap",
                         sources.resolve(script).toString(),
                         chromium.toString(),
-                        model.toString()));
+                        input.toString()));
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }
 }

@@ -30,7 +30,7 @@ public final class RouteRights {
     /** A path that ends in {@code *} stands for all below it. */
     private static final Map<Caller, String> TABLE = new EnumMap<>(Map.of(
             Caller.ANYBODY,
-            "GET /, HEAD /, GET /page/*, GET /health, HEAD /health, POST /v1/shoal/keys",
+            "GET /, HEAD /, GET /join, GET /page/*, GET /health, HEAD /health, POST /v1/shoal/keys",
             Caller.CLIENT,
             """
             POST /v1/chat/completions, POST /v1/completions, POST /v1/responses, GET /v1/models, GET /v1/models/*,

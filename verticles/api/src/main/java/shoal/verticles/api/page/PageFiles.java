@@ -2,42 +2,43 @@ package shoal.verticles.api.page;
 
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
+import java.util.zip.CRC32C;
 import shoal.verticles.api.http.ApiException;
 
 /** Serves the page's files from the jar. They hold no data, so they need no key. */
 public final class PageFiles {
     private static final Map<String, String> TYPES = Map.of(
-            "html",
-            "text/html",
-            "css",
-            "text/css",
-            "js",
-            "text/javascript",
-            "svg",
-            "image/svg+xml",
-            "woff2",
-            "font/woff2");
+            "html", "text/html; charset=utf-8",
+            "css", "text/css; charset=utf-8",
+            "js", "text/javascript; charset=utf-8",
+            "json", "application/manifest+json",
+            "svg", "image/svg+xml; charset=utf-8",
+            "png", "image/png",
+            "woff2", "font/woff2");
 
     /** Even if a model's text became HTML, it could neither run nor send anything elsewhere. */
     private static final String POLICY =
             "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-    private final String policy;
+    private final Supplier<List<String>> sources;
 
-    /** @param peerSources the trackers and web seeds that the page may reach as a peer, as sources of a security policy */
-    public PageFiles(List<String> peerSources) {
-        policy = peerSources.isEmpty() ? POLICY : POLICY + "; connect-src 'self' " + String.join(" ", peerSources);
+    /** @param sources where else the page may connect at present, as sources of a security policy */
+    public PageFiles(Supplier<List<String>> sources) {
+        this.sources = sources;
     }
 
     public void mount(Router router) {
         router.get("/").method(HttpMethod.HEAD).handler(request -> send(request, "index.html"));
-        router.getWithRegex("/page/(?<name>[a-z]+\\.(?:css|js|svg))")
+        router.get("/join").handler(request -> send(request, "join.html"));
+        router.getWithRegex("/page/(?<name>[a-z\\d-]+\\.(?:css|js|json|svg|png))")
                 .handler(request -> send(request, request.pathParam("name")));
         router.getWithRegex("/page/(?<name>lib/[\\w/-]+(?:\\.min|\\.umd)?\\.(?:css|js|woff2))")
                 .handler(request -> send(request, request.pathParam("name")));
@@ -51,14 +52,31 @@ public final class PageFiles {
         request.vertx()
                 .executeBlocking(() -> read("/page/" + name), false)
                 .onFailure(request::fail)
-                .onSuccess(bytes -> request.response()
-                        .putHeader(
-                                "Content-Type",
-                                TYPES.get(name.substring(name.lastIndexOf('.') + 1)) + "; charset=utf-8")
-                        .putHeader("Content-Security-Policy", policy)
-                        .putHeader("X-Content-Type-Options", "nosniff")
-                        .putHeader("Cache-Control", "no-cache")
-                        .end(Buffer.buffer(bytes)));
+                .onSuccess(bytes -> write(request, name, bytes));
+    }
+
+    private void write(RoutingContext request, String name, byte[] bytes) {
+        HttpServerResponse response = request.response()
+                .putHeader("Content-Type", TYPES.get(name.substring(name.lastIndexOf('.') + 1)))
+                .putHeader(
+                        "Content-Security-Policy", POLICY + "; connect-src 'self' " + String.join(" ", sources.get()))
+                .putHeader("X-Content-Type-Options", "nosniff")
+                .putHeader("Cache-Control", "no-cache");
+        if (name.equals("worker.js")) {
+            response.putHeader("Service-Worker-Allowed", "../");
+        }
+        // A page's policy changes while its bytes do not, so a page is always sent.
+        if (!name.endsWith(".html")) {
+            var checksum = new CRC32C();
+            checksum.update(bytes);
+            String tag = "\"" + bytes.length + "-" + checksum.getValue() + "\"";
+            response.putHeader("ETag", tag);
+            if (tag.equals(request.request().getHeader("If-None-Match"))) {
+                response.setStatusCode(304).end();
+                return;
+            }
+        }
+        response.end(Buffer.buffer(bytes));
     }
 
     private static byte[] read(String resource) throws IOException {

@@ -1,0 +1,149 @@
+// Who uses this device: joining by a link, typing a key, and what the swarm lets that person do.
+
+import { lookUp, Refusal, reasonOf, repeat, request } from "./api.js";
+import { deviceName, isHomeScreenApp } from "./device.js";
+import { byId, copyButton } from "./dom.js";
+import { dotted, sentence } from "./format.js";
+import { isPersonal, key, keyNews, refusal, refuse, takeFromAddress, useKey } from "./key.js";
+import { save } from "./storage.js";
+import { check, pause, remember } from "./way.js";
+
+/** @typedef {{name: ?string, may_manage: boolean, daily_tokens: number, tokens_today: number}} Me */
+
+const REFRESH_MILLIS = 5000;
+const NEW_LINK = "Ask whoever runs Shoal for a new link.";
+
+const joinDialog = byId("join-dialog", HTMLDialogElement);
+const keyDialog = byId("key-dialog", HTMLDialogElement);
+const device = byId("device", HTMLInputElement);
+const field = byId("key", HTMLInputElement);
+const keyTrouble = byId("key-refused", HTMLElement);
+
+/** @type {Me | undefined} undefined until the swarm has told */
+export let me;
+let ticket = takeFromAddress("join", "ticket");
+/** Whether the key was typed just now, and has never held. */
+let isTyped = false;
+
+/** @returns {import("./feed.js").Problem | undefined} */
+export function keyProblem() {
+  if (!refusal) return undefined;
+  if (refusal instanceof Refusal && refusal.status === 429) return { message: refusal.message, remedy: "" };
+  if (!key) return { message: "This device has not joined the swarm", remedy: "Ask whoever runs Shoal for a link." };
+  return isPersonal() && !isTyped
+    ? { message: "This device's key no longer holds", remedy: `${NEW_LINK} Your conversations stay here.` }
+    : { message: "That key was refused", remedy: "Copy it again, or ask whoever runs Shoal for a link." };
+}
+
+/** @param {string} trouble */
+export function askForKey(trouble = "") {
+  keyTrouble.textContent = trouble;
+  if (!keyDialog.open) keyDialog.showModal();
+}
+
+/** @param {() => void} onChange of the person, or of whether the key holds */
+export function followPerson(onChange) {
+  const refresh = repeat(REFRESH_MILLIS, async () => {
+    const before = me?.may_manage;
+    me = (await lookUp("v1/shoal/me")) ?? { name: null, may_manage: true, daily_tokens: 0, tokens_today: 0 };
+    isTyped = false;
+    show();
+    if (me?.may_manage !== before) onChange();
+    /** @type {{origins: string[]} | undefined} */
+    const named = isPersonal() ? await lookUp("v1/shoal/origins") : undefined;
+    if (named) remember(named.origins);
+  });
+  keyNews.addEventListener("change", () => {
+    me = undefined;
+    const problem = keyProblem();
+    if (!problem) {
+      keyDialog.close();
+      refresh();
+    } else if (!joinDialog.open && !keyDialog.open) askForKey(key && `${sentence(problem.message)} ${problem.remedy}`);
+    show();
+    onChange();
+  });
+  byId("key-form", HTMLElement).addEventListener("submit", (event) => {
+    event.preventDefault();
+    enter(field.value.trim());
+  });
+  byId("join-form", HTMLElement).addEventListener("submit", (event) => {
+    event.preventDefault();
+    join();
+  });
+  joinDialog.addEventListener("close", () => save("ticket", null, "sessionStorage"));
+  byId("forget-key", HTMLElement).addEventListener(
+    "click",
+    () => confirm("Forget this device's key? You will need a new link. Your conversations stay.") && useKey(""),
+  );
+  byId("key-app", HTMLElement).hidden = !isHomeScreenApp();
+  device.value = deviceName();
+  // Only a tap uses the link: a messenger's preview may run this script too.
+  if (ticket) joinDialog.showModal();
+}
+
+function show() {
+  const count = (/** @type {number} */ tokens) => tokens.toLocaleString("en");
+  byId("me", HTMLElement).textContent = dotted(
+    me?.name,
+    me?.daily_tokens && `${count(me.tokens_today)} of ${count(me.daily_tokens)} tokens today`,
+  );
+  byId("this-device", HTMLElement).hidden = !isPersonal();
+  const holder = byId("copy-key", HTMLElement);
+  if (!holder.firstChild) holder.append(copyButton(() => key, "Copy this device's key"));
+}
+
+/** @param {string} typed a key, or a link, maybe with the rest of the message that it came in */
+function enter(typed) {
+  const linked = typed.match(/(?:\/join\/?#|#join=)([\w.~-]*[\w~-])/)?.[1];
+  field.value = "";
+  if (linked) {
+    ticket = linked;
+    keyDialog.close();
+    joinDialog.showModal();
+  } else if (/^https?:\/\//.test(typed)) askForKey("That link is cut short. Copy it whole, with the part behind #.");
+  else if (!/^[ -~]+$/.test(typed)) askForKey("That is neither a link nor a key. Copy it again.");
+  else {
+    isTyped = true;
+    useKey(typed);
+  }
+}
+
+async function join() {
+  const button = byId("join", HTMLButtonElement);
+  const status = byId("join-status", HTMLElement);
+  button.disabled = true;
+  Object.assign(status, { className: "", textContent: "Asking the swarm for a key …" });
+  try {
+    const body = { ticket, device: device.value.trim() || deviceName() };
+    const given = (await (await request("v1/shoal/keys", "", undefined, body)).json()).key;
+    save("key", given); // The link is used now, so its key must survive a reload.
+    await untilKnown(given);
+    status.textContent = "";
+    joinDialog.close();
+    useKey(given);
+  } catch (failure) {
+    Object.assign(status, { className: "error", textContent: reasonOf(failure) });
+    if (!(failure instanceof Refusal)) check();
+    else if (failure.code === "link_invalid") await goOnWithoutLink();
+  } finally {
+    button.disabled = false;
+  }
+}
+
+/** @param {string} given another machine may have signed it, and this one learns of it a moment later */
+async function untilKnown(given) {
+  for (const millis of [500, 1500, 3000]) {
+    if (await request("v1/shoal/me", given).catch(() => undefined)) return;
+    await pause(millis);
+  }
+}
+
+/** Somebody who has joined already may well open the same link again. */
+async function goOnWithoutLink() {
+  const holds = key && (await request("v1/shoal/me", key).catch(() => undefined));
+  byId("join-status", HTMLElement).textContent = "";
+  joinDialog.close();
+  if (holds) refuse(undefined);
+  else askForKey(`This link has been used, or is older than a day. ${NEW_LINK}`);
+}

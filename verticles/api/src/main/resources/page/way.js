@@ -1,0 +1,101 @@
+// Which machine the page asks. The page stays at its own origin, with its storage; only its requests go elsewhere.
+
+import { isPersonal } from "./key.js";
+import { load, save } from "./storage.js";
+
+/** The feed beats every second, also during a long prompt or a load. */
+const QUIET_MILLIS = 3000;
+const PROBE_MILLIS = 4000;
+const HOME = new URL(".", location.href).href;
+
+export let base = HOME;
+/** Whether no machine answers at present. */
+export let isLost = false;
+/** Counts the times that the machine was found gone. */
+export let absences = 0;
+/** Is aborted when the page turns to another machine. After a power cut nothing else would end the old requests. */
+export let line = new AbortController();
+/** Fires "change" when `isLost` changes. */
+export const wayNews = new EventTarget();
+
+let origins = (load("origins")?.match(/https?:[^"]+/g) ?? []).map(String);
+let heardAt = performance.now();
+let needs = 0;
+/** @type {Promise<void> | undefined} */
+let checking;
+
+export const isHome = () => base === HOME;
+
+/** Only a person's key is known to the other machines. */
+export const others = () => (isPersonal() ? origins.map((origin) => `${origin}/`).filter((each) => each !== base) : []);
+
+/** @param {number} millis */
+export const pause = (millis) => new Promise((resolve) => setTimeout(resolve, millis));
+
+/** @param {string[]} named by the swarm. Those that are off now stay known for a while, since they may return first. */
+export function remember(named) {
+  origins = [...new Set([...named, ...origins])].slice(0, named.length + 4);
+  save("origins", JSON.stringify(origins));
+}
+
+export function heard() {
+  heardAt = performance.now();
+}
+
+/**
+ * Watches the machine during this work, also while the page is hidden.
+ * @template T
+ * @param {() => Promise<T>} work
+ */
+export function watching(work) {
+  needs++;
+  return work().finally(() => needs--);
+}
+
+/** Resolves once a machine answers: the same one, or another. */
+export function check() {
+  checking ??= search().finally(() => {
+    checking = undefined;
+    heard();
+  });
+  return checking;
+}
+
+/**
+ * Sends no key. A browser lets the page read the answer only if that server takes this origin for one of its swarm's,
+ * so a device that has since got a machine's address is not mistaken for it.
+ * @param {string} address
+ */
+async function probe(address) {
+  const { ok } = await fetch(address, { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PROBE_MILLIS) });
+  if (!ok) throw new Error(`${address} is no page`);
+  return address;
+}
+
+async function search() {
+  const began = performance.now();
+  let found = await probe(base).catch(() => "");
+  if (found || heardAt > began) return;
+  absences++;
+  setLost(true);
+  while (!found) {
+    const round = performance.now();
+    found = await Promise.any([...new Set([base, HOME, ...others()])].map(probe)).catch(() => "");
+    if (heardAt > round) found = base;
+    if (!found) await pause(1000);
+  }
+  if (found !== base) {
+    base = found;
+    line.abort();
+    line = new AbortController();
+  }
+  setLost(false);
+}
+
+/** @param {boolean} lost */
+function setLost(lost) {
+  isLost = lost;
+  wayNews.dispatchEvent(new Event("change"));
+}
+
+setInterval(() => (needs || !document.hidden) && performance.now() - heardAt > QUIET_MILLIS && check(), 500);

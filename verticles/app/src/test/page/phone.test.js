@@ -1,0 +1,321 @@
+// The page at a phone's size, with two scripted machines that die, fall silent or are upgraded. PageIT runs this.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, afterEach, beforeEach, test } from "node:test";
+import { chromium, devices } from "playwright-core";
+import { inspectPhone, PHONE } from "./inspect.js";
+import { KEY, Machine } from "./scripted.js";
+
+/** @import { BrowserContext, Page } from "playwright-core" */
+
+const [browserPath, files] = process.argv.slice(2);
+/** What the page of commit 6bb8d284 left in localStorage after two conversations. */
+const EARLIER = JSON.parse(readFileSync(new URL("earlier-storage.json", import.meta.url), "utf8"));
+const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
+
+/** @type {Machine} */
+let desk;
+/** @type {Machine} */
+let attic;
+/** @type {BrowserContext} */
+let context;
+/** @type {Page} */
+let page;
+/** @type {string[]} */
+let faults;
+
+beforeEach(async () => {
+  [desk, attic] = await Promise.all([new Machine(files).start(), new Machine(files).start()]);
+  for (const each of [desk, attic]) each.answers["/v1/shoal/origins"] = { origins: [desk.origin, attic.origin] };
+  context = await browser.newContext({ ...PHONE, userAgent: devices["iPhone 15"].userAgent });
+  context.setDefaultTimeout(60_000);
+  faults = [];
+  context.on("weberror", (fault) => faults.push(fault.error().message));
+  page = await context.newPage();
+});
+
+afterEach(async () => {
+  await context.close();
+  desk.kill();
+  attic.kill();
+  assert.deepEqual(faults, []);
+});
+
+after(() => browser.close());
+
+/** @param {string} name */
+const press = (name, on = page) => on.getByRole("button", { name, exact: true }).click();
+const answer = () => page.locator(".assistant .answer").last();
+const footer = () => page.locator(".assistant footer").last();
+const titles = (on = page) => on.locator("#conversations [aria-current]").allTextContents();
+
+/** @param {Record<string, string>} storage is there before the page is first opened */
+async function store(storage) {
+  await page.goto(`${desk.origin}/page/icon.svg`);
+  await page.evaluate((all) => void Object.assign(localStorage, all), storage);
+}
+
+async function open(fragment = "") {
+  await store({ "shoal.key": KEY });
+  await page.goto(desk.origin + fragment);
+  await page.waitForFunction(() => localStorage.getItem("shoal.origins"));
+}
+
+async function ask(text = "Tell a story.") {
+  await page.getByLabel("Message", { exact: true }).fill(text);
+  await press("Send");
+}
+
+/** @returns the question, whose answer has come up to "One two" */
+async function halfAnswer() {
+  await ask();
+  const question = await desk.question();
+  question.say("One", " two");
+  await answer().getByText("One two").waitFor();
+  return question;
+}
+
+/** @param {Page} on */
+const listed = (on) => on.locator("#menu-status:empty").waitFor({ state: "attached" });
+
+/** @param {string | Buffer} content */
+async function importFile(content) {
+  await page.locator("#menu-status").evaluate((status) => status.replaceChildren());
+  await page.setInputFiles("#import-file", { name: "f.json", mimeType: "", buffer: Buffer.from(content) });
+  return page.locator("#menu-status", { hasText: /^(Imported|f.json)/ }).textContent();
+}
+
+for (const [fault, strike] of Object.entries({
+  "is killed": () => desk.kill(),
+  "loses its power": () => Object.assign(desk, { hasPower: false }),
+})) {
+  test(`an answer goes on at another machine when its own ${fault}`, async () => {
+    await open("#own=proof");
+    const first = await halfAnswer();
+    strike();
+    const second = await attic.question();
+    assert.deepEqual(second.body, first.body);
+    assert.ok(Number.isInteger(second.body.seed));
+    second.say("On");
+    await footer().getByText("Catching up with the text so far: 29 %").waitFor();
+    assert.equal(await answer().innerText(), "One two");
+    second.say("e two th", "ree");
+    second.end();
+    await footer().getByText("went on at another machine").waitFor();
+    assert.equal(await answer().innerText(), "One two three");
+    await page.locator("#problem").waitFor({ state: "hidden" });
+    assert.ok(page.url().startsWith(desk.origin));
+    assert.ok(desk.requests.some(({ headers }) => headers["x-shoal-local"]));
+    assert.ok(attic.requests.some(({ headers }) => headers.authorization === `Bearer ${KEY}`));
+    assert.ok(!attic.requests.some(({ headers }) => headers["x-shoal-local"]));
+  });
+}
+
+test("a successor that is not ready is asked again, and one that writes other words continues the shown ones", async () => {
+  await open();
+  await halfAnswer();
+  desk.kill();
+  (await attic.question()).refuse(503, "service_unavailable");
+  const differing = await attic.question();
+  differing.say("One", " too");
+  await differing.closed;
+  const continued = await attic.question();
+  assert.ok(continued.body.continue_final_message);
+  assert.equal(continued.body.messages.at(-1)?.content, "One two");
+  continued.say(" three");
+  continued.end();
+  await footer().getByText("in other words").waitFor();
+  assert.equal(await answer().innerText(), "One two three");
+});
+
+test("the page waits while no machine answers, and gives a stranger no key", async () => {
+  await open();
+  await halfAnswer();
+  attic.isStranger = true;
+  desk.kill();
+  await footer()
+    .getByText(/Looking for another machine … \d/)
+    .waitFor();
+  await inspectPhone(page, "searching");
+  await desk.start();
+  const again = await desk.question();
+  again.say("One two three");
+  await answer().getByText("three").waitFor();
+  await press("Stop");
+  await again.closed;
+  assert.deepEqual(
+    [...new Set(attic.requests.map(({ method, headers }) => method + (headers.authorization ?? "")))],
+    ["HEAD"],
+  );
+});
+
+test("a slow prompt is waited for, and a connection that has died in silence is not", async () => {
+  await page.clock.install();
+  await open();
+  await ask();
+  const slow = await desk.question();
+  for (let turn = 1; turn <= 4; turn++) {
+    slow.response.write(`: step ${turn}\n\n`);
+    await footer().getByText(`Step ${turn}.`).waitFor();
+    await page.clock.fastForward(11_000);
+  }
+  slow.say("One");
+  await answer().getByText("One").waitFor();
+  await page.clock.fastForward(26_000);
+  await slow.closed;
+  (await desk.question()).say("One two");
+  await answer().getByText("One two").waitFor();
+});
+
+test("the page says what it waits for, from before its scripts to a document's text", async () => {
+  /** @type {Record<string, () => void>} */
+  const release = {};
+  /** @type {(path: string, answer: object | string) => void} */
+  const hold = (path, answer) => {
+    desk.answers[path] = new Promise((resolve) => {
+      release[path] = () => resolve(answer);
+    });
+  };
+  hold("/page/main.js", readFileSync(`${files}/main.js`));
+  hold("/v1/models", desk.answers["/v1/models"]);
+  hold("/v1/shoal/documents", { text: "word ".repeat(100), pages: 1 });
+  await page.goto(desk.origin, { waitUntil: "commit" });
+  await page.getByText("Loading the page …").waitFor();
+  release["/page/main.js"]();
+  await page.getByText("Asking the swarm for its models …").waitFor();
+  release["/v1/models"]();
+  await page.locator("#send:enabled").waitFor();
+  await page.setInputFiles("#files", { name: "long.pdf", mimeType: "", buffer: Buffer.from("%PDF-") });
+  await page.getByText("Reading long.pdf …").waitFor();
+  assert.ok(await page.locator("#send").isDisabled());
+  await inspectPhone(page, "reading");
+  release["/v1/shoal/documents"]();
+  await page.getByText("long.pdf is too long for this model: about 125 tokens, and it reads 100.").waitFor();
+  await ask();
+  await footer().getByText("Reading the conversation …").waitFor();
+  (await desk.question()).refuse(400, "context_length_exceeded");
+  await footer().getByText("long.pdf is too long for what is left").waitFor();
+
+  const unscripted = await browser.newPage({ javaScriptEnabled: false });
+  for (const path of ["/", "/join"]) {
+    await unscripted.goto(desk.origin + path);
+    assert.match(await unscripted.locator("body").innerText(), /needs JavaScript/);
+    assert.doesNotMatch(await unscripted.locator("body").innerText(), /Loading the page|Looking for/);
+  }
+  await unscripted.close();
+});
+
+test("a link leads through the certificate, moves on by itself, and is used only by a tap", async () => {
+  attic.kill();
+  desk.answers["/v1/shoal/entrance"] = { secure: attic.origin, fingerprint: Array(32).fill("AB").join(":") };
+  attic.answers["/v1/shoal/keys"] = { key: KEY, name: "Anna" };
+  await page.goto(`${desk.origin}/join#ticket`);
+  assert.match(await page.locator("#steps details[open]").innerText(), /^iPhone.*full trust/s);
+  assert.equal(await page.locator("#plain").getAttribute("href"), "./#join=ticket");
+  await inspectPhone(page, "join");
+  await attic.start();
+  await page.waitForURL(`${attic.origin}/`);
+  await page.locator("#send:enabled").waitFor();
+  await page.reload();
+  await inspectPhone(page, "join-device");
+  assert.ok(![...desk.requests, ...attic.requests].some(({ method }) => method === "POST"));
+  const [sent] = await Promise.all([page.waitForRequest("**/keys"), press("Join")]);
+  assert.deepEqual(sent.postDataJSON(), { ticket: "ticket", device: "iPhone" });
+});
+
+test("the page opens while its machine is off, and never with the files from before an upgrade", async () => {
+  /** @param {string} text */
+  const kept = async (text) => {
+    const read = () => page.evaluate(async () => (await caches.match("page/format.js"))?.text());
+    while (!(await read())?.includes(text)) await page.evaluate(() => new Promise(requestAnimationFrame));
+  };
+  await open();
+  await kept("export");
+  desk.answers["/page/format.js"] = `${readFileSync(`${files}/format.js`)}document.title = "Upgraded";`;
+  await page.reload();
+  assert.equal(await page.title(), "Upgraded");
+  await kept("Upgraded");
+  desk.hasPower = false;
+  await page.reload();
+  assert.equal(await page.title(), "Upgraded");
+  await ask();
+  await attic.question();
+});
+
+test("an earlier version's conversations are moved without loss, through a crash and by two tabs at once", async () => {
+  const stored = Object.keys(EARLIER).filter((name) => name.startsWith("shoal.chat-"));
+  const left = () => page.evaluate(() => Object.keys(localStorage).filter((name) => name.startsWith("shoal.chat-")));
+  await store({ ...EARLIER, "shoal.chat-torn": '{"id":' });
+  const crashing = await context.newPage();
+  await crashing.addInitScript(() => {
+    const { put } = IDBObjectStore.prototype;
+    let puts = 0;
+    IDBObjectStore.prototype.put = function (value) {
+      const request = put.call(this, value);
+      if (puts++) this.transaction.abort();
+      return request;
+    };
+  });
+  await crashing.goto(desk.origin);
+  await listed(crashing);
+  assert.equal((await titles(crashing)).length, 2);
+  await crashing.close();
+  assert.equal((await left()).length, 2);
+
+  const second = await context.newPage();
+  await Promise.all([page, second].map((each) => each.goto(desk.origin).then(() => listed(each))));
+  assert.deepEqual(await left(), ["shoal.chat-torn"]);
+  assert.deepEqual(await titles(second), await titles());
+  await page.bringToFront();
+  await page.reload();
+  await press("Menu");
+  await listed(page);
+  const [download] = await Promise.all([page.waitForEvent("download"), press("Export all")]);
+  assert.deepEqual(
+    JSON.parse(readFileSync(await download.path(), "utf8")).conversations,
+    stored.map((name) => JSON.parse(EARLIER[name])).sort((a, b) => b.changed - a.changed),
+  );
+
+  await press("Chat");
+  await halfAnswer();
+  await second.locator("#conversations li", { hasText: "Tell a story." }).waitFor({ state: "attached" });
+  await page.reload();
+  await answer().getByText("One two").waitFor();
+});
+
+test("an import merges, keeps text as text, and names what is wrong with a file", async () => {
+  /** @type {(id: string, ...texts: string[]) => object} */
+  const chat = (id, ...texts) => ({
+    id: `chat-${id}`,
+    messages: texts.map((content, i) => ({ role: i % 2 ? "assistant" : "user", content })),
+  });
+  /** @param {object[]} conversations */
+  const file = (...conversations) => JSON.stringify({ format: "shoal-conversations", version: 1, conversations });
+  await open();
+  await press("Menu");
+  const html = "<img src=x>é";
+  assert.equal(await importFile(file(chat("a", html, html), chat("b", "B", "1"))), "Imported 2 conversations.");
+  const later = file(chat("a", html, html, "More", "Yes"), chat("b", "B", "2"), chat("b", "B"));
+  assert.equal(await importFile(later), "Imported 2 conversations. 1 was here already.");
+  for (const saved of [`\ufeff${later}\r\n`, Buffer.from(`\ufeff${later}`, "utf16le")])
+    assert.equal(await importFile(saved), "Imported 0 conversations. 3 were here already.");
+  const picture = { role: "user", content: "", files: [{ name: "p", picture: "http://e.test/p.png" }] };
+  for (const [content, cause] of [
+    ["", "It is empty"],
+    [later.slice(0, -9), "is cut short"],
+    ["[]", "no conversations of Shoal"],
+    [later.replace('"version":1', '"version":2'), "A newer Shoal"],
+    [file(chat("c", "C"), chat("d")), 'In conversation 2, "messages" is missing or wrong'],
+    [file({ id: "chat-e", messages: [picture] }), 'In conversation 1, message 1, file 1, "picture"'],
+  ])
+    assert.ok((await importFile(content))?.includes(cause), cause);
+  await inspectPhone(page, "menu");
+  await page.reload();
+  await listed(page);
+  assert.deepEqual((await titles()).sort(), [html, "B", "B"]);
+  await press("Menu");
+  await press(html);
+  assert.deepEqual(await page.locator("article > div").allInnerTexts(), [html, html, "More", "Yes"]);
+  assert.equal(await page.locator("#messages img").count(), 0);
+});
