@@ -3,7 +3,9 @@ package shoal.codec.pipeline;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -11,7 +13,7 @@ import shoal.codec.wire.SamplingState;
 /**
  * Tracks the sequences that hold KV pages in the stages: running ones, and finished ones that form the prefix cache. It
  * admits waiting sequences as pages become free. When pages run out, it evicts cached sequences, then optional
- * snapshots, and then preempts the youngest sequence.
+ * snapshots, and then preempts the youngest sequence. Those of a user with many requests are also preempted to admit another user.
  */
 final class AdmittedSequences {
     /** A sequence is admitted only if it can grow by this many positions. */
@@ -32,6 +34,9 @@ final class AdmittedSequences {
     private final KeptSequences kept = new KeptSequences();
     private final List<Long> released = new ArrayList<>();
     private long reused;
+
+    /** The waiting sequence for which another is being preempted. */
+    private @Nullable Sequence awaitsRoom;
 
     AdmittedSequences(int maxActive, int maxKept) {
         this.maxActive = maxActive;
@@ -54,9 +59,15 @@ final class AdmittedSequences {
 
     /** Admits the waiting sequences that fit. */
     void admit() {
-        while (active.size() < maxActive) {
-            Sequence next = queue.peek();
-            if (next == null) {
+        if (isOvercommitted()) {
+            return;
+        }
+        awaitsRoom = null;
+        for (Sequence next = queue.peek(); next != null && !isOvercommitted(); next = queue.peek()) {
+            if (active.size() >= maxActive) {
+                if (displaceFor(next)) {
+                    continue;
+                }
                 return;
             }
             PrefixIndex.Match match = index.find(next, pool.hasStates());
@@ -67,10 +78,10 @@ final class AdmittedSequences {
             int needed =
                     Math.clamp(pool.capacity(), PagePool.pagesOf(next.size()), PagePool.pagesOf(next.size() + growth))
                             - shared;
-            if (isOvercommitted()) {
-                return;
-            }
             if (!makeRoom(needed, leastStates(), parent) && !fitsInPlaceOf(parent, shared, needed)) {
+                if (displaceFor(next)) {
+                    continue;
+                }
                 if (!active.isEmpty() || !ending.isEmpty() || parent == null) {
                     return;
                 }
@@ -97,19 +108,46 @@ final class AdmittedSequences {
         }
     }
 
+    /** Preempts a sequence that gives way to a waiting one, unless those that stay leave no room anyway. */
+    private boolean displaceFor(Sequence next) {
+        Sequence victim = queue.isNew(next) ? youngest(each -> queue.givesWay(each, next)) : null;
+        if (victim == null) {
+            return false;
+        }
+        long staying = active.stream()
+                .filter(each -> !queue.crowds(each.user, next.user))
+                .flatMap(each -> each.pages.stream())
+                .distinct()
+                .count();
+        if (staying + PagePool.pagesOf(next.size()) - cachedFor(next) / PagePool.PAGE_POSITIONS > pool.capacity()) {
+            return false;
+        }
+        victim.putBack = true;
+        settle(victim);
+        awaitsRoom = victim.active ? next : null;
+        return true;
+    }
+
+    /** The waiting sequence for which a preempted one's micro-batches must come back, or null. */
+    @Nullable
+    Sequence awaitsRoom() {
+        return awaitsRoom;
+    }
+
     int cachedFor(Sequence wanted) {
         PrefixIndex.Match match = index.find(wanted, pool.hasStates());
         return match == null ? 0 : match.positions();
     }
 
     /** Keeps a session that the stages have restored, or releases it if it has no tokens or there is no room. */
-    void restore(long session, List<Integer> tokens) {
+    void restore(long session, List<Integer> tokens, String scope) {
         if (tokens.isEmpty() || !makeRoom(PagePool.pagesOf(tokens.size()), leastStates(), null)) {
             released.add(session);
             return;
         }
         var sequence = new Sequence(new Scheduler.Request(
                 session, tokens, tokens.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, ""));
+        sequence.scope = scope;
         pool.grow(sequence.pages, tokens.size());
         sequence.computed = tokens.size();
         sequence.dispatched = tokens.size();
@@ -249,14 +287,25 @@ final class AdmittedSequences {
     }
 
     private void putBackYoungest() {
-        for (int i = active.size() - 1; i >= 0; i--) {
-            Sequence youngest = active.get(i);
-            if (youngest.children == 0 && !youngest.over) {
-                youngest.putBack = true;
-                settle(youngest);
-                return;
+        if (youngest(_ -> true) instanceof Sequence youngest) {
+            Sequence victim = Objects.requireNonNullElse(youngest(each -> queue.givesWay(each, youngest)), youngest);
+            if (victim != youngest
+                    && active.stream().noneMatch(each -> each != victim && each.user.equals(victim.user))) {
+                victim.passedOver++;
+            }
+            victim.putBack = true;
+            settle(victim);
+        }
+    }
+
+    /** The last admitted of these that can be preempted now. */
+    private @Nullable Sequence youngest(Predicate<Sequence> which) {
+        for (Sequence sequence : active.reversed()) {
+            if (sequence.children == 0 && !sequence.over && which.test(sequence)) {
+                return sequence;
             }
         }
+        return null;
     }
 
     /** Does the cleanup that had to wait for micro-batches in flight. */
@@ -272,6 +321,7 @@ final class AdmittedSequences {
             active.remove(sequence);
             sequence.active = false;
             sequence.putBack = false;
+            awaitsRoom = null;
             release(sequence);
             sequence.forget();
             queue.putBack(sequence);
@@ -286,6 +336,7 @@ final class AdmittedSequences {
             return;
         }
         sequence.active = false;
+        awaitsRoom = sequence.putBack ? null : awaitsRoom;
         sequence.putBack = false;
         active.remove(sequence);
         queue.ended(sequence);
@@ -356,6 +407,7 @@ final class AdmittedSequences {
             sequence.inFlight = 0;
             sequence.asideUntilNanos = 0;
             sequence.setBack = false;
+            sequence.yields = false;
             sequence.ahead.interrupt();
             if (sequence.parent != null) {
                 recompute(sequence);

@@ -3,6 +3,7 @@ package shoal.codec.pipeline;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -124,7 +125,7 @@ final class Batching {
     private int decoding() {
         int count = 0;
         for (Sequence sequence : admitted.active()) {
-            if (sequence.isRefilled() && sequence.decodes() && sequence.asideUntilNanos == 0) {
+            if (sequence.isRefilled() && sequence.decodes() && sequence.asideUntilNanos == 0 && !sequence.yields) {
                 count++;
             }
         }
@@ -245,16 +246,22 @@ final class Batching {
         }
     }
 
-    /** Adds a chunk of the prompt whose turn it is. */
+    /** Adds a chunk of the prompt whose turn it is. Users take turns, and so do the prompts of each. */
     private void prefill(int decoding) {
         List<Sequence> ready = inTurn();
-        ready.sort(Comparator.comparingInt(sequence -> isUrgent(sequence) ? sequence.unsent() : Integer.MAX_VALUE));
+        var lastPart = new HashMap<String, Long>();
+        ready.forEach(sequence -> lastPart.merge(sequence.user, sequence.partTurn, Math::max));
+        ready.sort(Comparator.comparingInt(
+                        (Sequence sequence) -> isUrgent(sequence) ? sequence.unsent() : Integer.MAX_VALUE)
+                .thenComparing(sequence -> !sequence.precedes)
+                .thenComparingLong(sequence -> lastPart.getOrDefault(sequence.user, 0L)));
         boolean answering = decoding > 0 || ready.stream().anyMatch(Sequence::decodesSoon);
         for (Sequence sequence : ready) {
             int tokens =
                     sequence.unsent() == 0 ? 0 : answering && !isUrgent(sequence) ? beside(sequence) : alone(sequence);
             if (tokens > 0 && room > 0) {
                 add(sequence, snapshots.forWork(sequence, slice(sequence, Math.min(tokens, room))));
+                sequence.partTurn = turn;
                 hasPart = true;
                 return;
             }

@@ -19,7 +19,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.TextBatchHead;
 
 /**
- * Decides which texts go through the stages of an embedding model, and when. Requests take turns batch by batch. Stages keep nothing
+ * Decides which texts go through the stages of an embedding model, and when. Users take turns batch by batch, and so do the requests of each. Stages keep nothing
  * of a finished text, so after a loss the texts that have no vector yet are simply sent again.
  */
 public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, EmbeddingQueue.Effect> {
@@ -42,7 +42,11 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     /** What can happen. */
     public sealed interface Input {
         /** @param texts at least one, each of at least one token; unless they are cut into parts, each must fit a frame */
-        record Submit(long request, List<int[]> texts) implements Input {}
+        record Submit(long request, List<int[]> texts, String user) implements Input {
+            public Submit(long request, List<int[]> texts) {
+                this(request, texts, "");
+            }
+        }
 
         record Cancel(long request) implements Input {}
 
@@ -72,6 +76,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
 
     private static final class Request {
         final long id;
+        final String user;
         final List<int[]> texts;
         final List<float[]> vectors = new ArrayList<>();
         final long submittedNanos;
@@ -81,6 +86,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
 
         Request(Input.Submit submitted, long nowNanos) {
             id = submitted.request();
+            user = submitted.user();
             texts = submitted.texts();
             submittedNanos = nowNanos;
         }
@@ -142,11 +148,14 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     }
 
     private void submit(Input.Submit submitted, long nowNanos) {
-        if (requests.size() >= settings.maxRequests()) {
+        boolean isOnly = requests.values().stream().noneMatch(each -> each.user.equals(submitted.user()));
+        if (requests.size() >= settings.maxRequests() + (isOnly ? Scheduler.RESERVE : 0)) {
             effects.add(new Effect.Fail(
                     submitted.request(),
                     ErrorCode.BUSY,
                     requests.size() + " requests wait already; ask again later, or raise coordinator.queue"));
+        } else if (isOnly) {
+            requests.putFirst(submitted.request(), new Request(submitted, nowNanos));
         } else {
             requests.put(submitted.request(), new Request(submitted, nowNanos));
         }
@@ -234,6 +243,9 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
             if (request == null) {
                 return;
             }
+            List.copyOf(requests.values()).stream()
+                    .filter(each -> each.user.equals(request.user))
+                    .forEach(each -> requests.putLast(each.id, each));
             requests.putLast(request.id, request);
             changedNanos = nowNanos;
             send(request, ready.epoch());

@@ -8,12 +8,22 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The sequences that wait for admission. The user with the fewest running sequences goes next, and among equals the one
- * that has waited longest. Preempted and resumed sequences go before all others.
+ * that has waited longest. Preempted and resumed sequences go before all others, but for users whom theirs {@link #crowds}.
  */
 final class FairQueue {
+    /** A chat program sends up to so many requests at once, for a title and the like. */
+    static final int FEW = 4;
+
+    /** The last sequence that a user has under way gives way to others so often, and then runs to its end. */
+    private static final int MOST_PASSED_OVER = 4;
+
     private final ArrayDeque<Sequence> again = new ArrayDeque<>();
     private final Map<String, ArrayDeque<Sequence>> byUser = new LinkedHashMap<>();
     private final Map<String, Integer> running = new HashMap<>();
+
+    /** Those that run and those that wait. */
+    private final Map<String, Integer> requests = new HashMap<>();
+
     private int size;
 
     int size() {
@@ -21,39 +31,77 @@ final class FairQueue {
     }
 
     void add(Sequence sequence) {
-        (sequence.isResuming() ? again : byUser.computeIfAbsent(sequence.request.user(), _ -> new ArrayDeque<>()))
+        (sequence.isResuming() ? again : byUser.computeIfAbsent(sequence.user, _ -> new ArrayDeque<>()))
                 .addLast(sequence);
+        requests.merge(sequence.user, 1, FairQueue::sum);
         size++;
+    }
+
+    /** Whether one user has so many more requests than another that they give way to the other's. */
+    boolean crowds(String one, String other) {
+        return requests.getOrDefault(one, 0) >= requests.getOrDefault(other, 0) + FEW;
+    }
+
+    boolean isCrowded(String user) {
+        return requests.size() > 1 && requests.keySet().stream().anyMatch(other -> crowds(other, user));
+    }
+
+    int waiting(String user) {
+        return byUser.get(user) instanceof ArrayDeque<Sequence> own ? own.size() : 0;
+    }
+
+    /** Whether a running sequence is to be preempted rather than let another lack a slot or pages. */
+    boolean givesWay(Sequence victim, Sequence other) {
+        int has = running.getOrDefault(victim.user, 0);
+        int beside = running.getOrDefault(other.user, 0) - (other.active ? 1 : 0);
+        return crowds(victim.user, other.user)
+                && (beside == 0 || beside + 2 <= has)
+                && (has > 1 || victim.passedOver < MOST_PASSED_OVER);
+    }
+
+    /** Whether a sequence waits for the first time. */
+    boolean isNew(Sequence sequence) {
+        return again.peekFirst() != sequence;
     }
 
     /** Returns a preempted sequence to the head of the queue. */
     void putBack(Sequence sequence) {
-        running.merge(sequence.request.user(), -1, FairQueue::sum);
+        running.merge(sequence.user, -1, FairQueue::sum);
         again.addFirst(sequence);
         size++;
     }
 
     /** Returns the next sequence, or null. */
-    @Nullable Sequence peek() {
-        if (!again.isEmpty()) {
-            return again.peekFirst();
-        }
+    @Nullable
+    Sequence peek() {
+        Sequence first = again.peekFirst();
         ArrayDeque<Sequence> best = null;
         int fewest = Integer.MAX_VALUE;
         for (Map.Entry<String, ArrayDeque<Sequence>> user : byUser.entrySet()) {
             int has = running.getOrDefault(user.getKey(), 0);
-            if (has < fewest) {
+            if (has < fewest && (first == null || mayOvertake(user.getKey(), first))) {
                 fewest = has;
                 best = user.getValue();
             }
         }
-        return best == null ? null : best.peekFirst();
+        return best == null ? first : best.peekFirst();
+    }
+
+    private boolean mayOvertake(String user, Sequence first) {
+        int has = running.getOrDefault(first.user, 0);
+        return crowds(first.user, user)
+                && running.getOrDefault(user, 0) <= has
+                && (has > 0 || first.passedOver < MOST_PASSED_OVER);
     }
 
     /** Removes the next sequence from the queue. */
     void begin(Sequence sequence) {
+        if (again.peekFirst() instanceof Sequence first && first != sequence && !running.containsKey(first.user)) {
+            first.passedOver++;
+        }
         remove(sequence);
-        String user = sequence.request.user();
+        requests.merge(sequence.user, 1, FairQueue::sum);
+        String user = sequence.user;
         running.merge(user, 1, FairQueue::sum);
         ArrayDeque<Sequence> others = byUser.remove(user);
         if (others != null) {
@@ -63,19 +111,17 @@ final class FairQueue {
 
     /** Notes that a running sequence has ended. */
     void ended(Sequence sequence) {
-        running.merge(sequence.request.user(), -1, FairQueue::sum);
+        requests.merge(sequence.user, -1, FairQueue::sum);
+        running.merge(sequence.user, -1, FairQueue::sum);
     }
 
     void remove(Sequence sequence) {
-        if (again.remove(sequence)) {
+        ArrayDeque<Sequence> own = byUser.get(sequence.user);
+        if (again.remove(sequence) || own != null && own.remove(sequence)) {
             size--;
-            return;
-        }
-        ArrayDeque<Sequence> own = byUser.get(sequence.request.user());
-        if (own != null && own.remove(sequence)) {
-            size--;
-            if (own.isEmpty()) {
-                byUser.remove(sequence.request.user());
+            requests.merge(sequence.user, -1, FairQueue::sum);
+            if (own != null && own.isEmpty()) {
+                byUser.remove(sequence.user);
             }
         }
     }

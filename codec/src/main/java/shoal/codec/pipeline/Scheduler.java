@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
@@ -63,6 +64,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** The most micro-batches that are sent before the canary has returned. */
     private static final int MAX_AHEAD = 32;
+
+    /** A full queue has so many more places for users with few requests, so that another user cannot lock them out. */
+    static final int RESERVE = 64;
 
     /**
      * One generation.
@@ -263,8 +267,13 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
          * The stages hold a kept prefix as this session. It counts as a finished request that later ones may fork.
          *
          * @param tokens whole pages; none if the restore failed, so that the stages which have the session drop it
+         * @param user whose request it was restored for
          */
-        record Restored(Epoch epoch, long session, List<Integer> tokens) implements Input {}
+        record Restored(Epoch epoch, long session, List<Integer> tokens, String user) implements Input {
+            public Restored(Epoch epoch, long session, List<Integer> tokens) {
+                this(epoch, session, tokens, "");
+            }
+        }
 
         record Tick() implements Input {}
     }
@@ -326,6 +335,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private final CostModel cost = new CostModel();
     private final Batching batching;
     private final Speculation speculation;
+    private final Precedence precedence;
     private final StageLoad load = new StageLoad();
     private final Map<Long, Sequence> sequences = new HashMap<>();
     private final Map<Integer, MicroBatch> underWay = new LinkedHashMap<>();
@@ -341,6 +351,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private final HopTimes hops = new HopTimes();
     private State state = State.DOWN;
     private boolean reportsCacheHits;
+    private UnaryOperator<String> turns = user -> user;
+    private UnaryOperator<String> scopes = _ -> "";
     private @Nullable Epoch epoch;
     private int stages;
     private StageTraits traits = StageTraits.PLAIN;
@@ -364,6 +376,26 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         this.admitted = new AdmittedSequences(settings.maxActive(), settings.maxKept());
         this.speculation = new Speculation(admitted, cost, drafting);
         this.batching = new Batching(admitted, cost, speculation);
+        this.precedence = new Precedence(admitted);
+    }
+
+    /**
+     * Tells what a request's user stands for. By default each user takes its own turns, and all share the prefix cache.
+     *
+     * @param who names whose turns it takes
+     * @param scope is the same for users who may reuse each other's prefixes
+     */
+    public Scheduler knowingUsers(UnaryOperator<String> who, UnaryOperator<String> scope) {
+        turns = who;
+        scopes = scope;
+        return this;
+    }
+
+    private Sequence sequenceOf(Request request) {
+        var sequence = new Sequence(request);
+        sequence.user = turns.apply(request.user());
+        sequence.scope = scopes.apply(request.user());
+        return sequence;
     }
 
     /** Asks for {@link Effect.Guess} wherever a draft model pays. */
@@ -458,7 +490,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** Returns the length of the request's prefix that the stages have in memory. */
     public int cachedFor(Request request) {
-        return admitted.cachedFor(new Sequence(request));
+        return admitted.cachedFor(sequenceOf(request));
     }
 
     /** Returns how many positions were replayed after failovers. */
@@ -527,7 +559,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             case Input.Restored restored ->
                 admitted.restore(
                         restored.session(),
-                        state != State.DOWN && restored.epoch().equals(epoch) ? restored.tokens() : List.of());
+                        state != State.DOWN && restored.epoch().equals(epoch) ? restored.tokens() : List.of(),
+                        scopes.apply(restored.user()));
             case Input.Tick() -> tick(nowNanos);
         }
         switch (state) {
@@ -561,7 +594,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (sequences.isEmpty() && state != State.RUNNING) {
             waitFrom(nowNanos);
         }
-        var sequence = new Sequence(request);
+        Sequence sequence = sequenceOf(request);
         sequence.transcribed = transcribed;
 
         sequences.put(request.session(), sequence);
@@ -578,7 +611,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         int startsLater = state == State.RUNNING
                 ? 0
                 : settings.maxActive() - admitted.active().size();
-        if (!sequence.active && !sequence.over && admitted.queue.size() - startsLater > settings.maxQueued()) {
+        int excess = admitted.queue.size() - startsLater - settings.maxQueued();
+        boolean hasReserve = excess > 0
+                && excess <= RESERVE
+                && admitted.queue.waiting(sequence.user) <= FairQueue.FEW
+                && admitted.queue.isCrowded(sequence.user);
+        if (!sequence.active && !sequence.over && excess > 0 && !hasReserve) {
             fail(
                     sequence,
                     ErrorCode.BUSY,
@@ -1007,6 +1045,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         setAsideWhatDoesNotFit(nowNanos);
         admitted.admit();
+        precedence.review(nowNanos);
         tellReleased(); // Preempted sequences must be released before they are sent again.
         int limit = batching.limit();
         speculation.extend(batching.share(limit), pages.getAsBoolean(), effects);

@@ -23,6 +23,13 @@ final class Sequence {
     static final int MOST_CATCH_UP = 32;
 
     final Scheduler.Request request;
+
+    /** Whose turns it takes. */
+    String user;
+
+    /** It shares a prefix only with sequences of the same scope. */
+    String scope = "";
+
     final List<PagePool.Page> pages = new ArrayList<>();
     final PromptScores scores;
     final PartSizing sizing = new PartSizing();
@@ -66,7 +73,8 @@ final class Sequence {
     private final Set<Integer> copiedStates = new HashSet<>();
 
     /** The sequence that it forks from, until the fork has happened. */
-    @Nullable Sequence parent;
+    @Nullable
+    Sequence parent;
 
     /** The number of sequences that are about to fork from it. */
     int children;
@@ -97,6 +105,18 @@ final class Sequence {
 
     int recoveries;
 
+    /** Whether its prompt has {@link Precedence}. */
+    boolean precedes;
+
+    /** Whether it pauses for such a prompt. */
+    boolean yields;
+
+    /** How often other users have taken its place while its own user had nothing else running. */
+    int passedOver;
+
+    /** The counter value of its last chunk. */
+    long partTurn;
+
     /**
      * A stage has set it aside until its experts have come. It resumes at this time at the latest, which is 0 while it
      * is not set aside.
@@ -110,6 +130,7 @@ final class Sequence {
 
     Sequence(Scheduler.Request request) {
         this.request = request;
+        this.user = request.user();
         this.tokens = request.tokens().stream().mapToInt(Integer::intValue).toArray();
         this.size = tokens.length;
         this.samplingState = request.state();
@@ -161,8 +182,11 @@ final class Sequence {
         return part;
     }
 
-    /** How many first tokens are the same in both. */
+    /** How many first tokens are the same in both. A hit of the cache shows, so another scope has none in common. */
     int commonPrefix(Sequence other) {
+        if (!scope.equals(other.scope)) {
+            return 0;
+        }
         int differs = Arrays.mismatch(tokens, 0, size, other.tokens, 0, other.size);
         return Math.min(
                 differs < 0 ? size : differs, PictureSpan.commonPrefix(request.pictures(), other.request.pictures()));
@@ -175,6 +199,11 @@ final class Sequence {
     /** Whether its client has tokens from an earlier run, and has had none since. */
     boolean isResuming() {
         return generated() > 0 && size == request.tokens().size();
+    }
+
+    /** Whether this scheduler has given it a token. */
+    boolean hasAnswered() {
+        return size > request.tokens().size();
     }
 
     int generated() {
@@ -233,7 +262,7 @@ final class Sequence {
     }
 
     boolean mayGoOut() {
-        return asideUntilNanos == 0 && !setBack;
+        return asideUntilNanos == 0 && !setBack && !yields;
     }
 
     boolean isRefilled() {

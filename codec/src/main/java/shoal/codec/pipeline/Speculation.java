@@ -224,7 +224,8 @@ final class Speculation {
     }
 
     /** Returns the next slice of draft tokens after those in flight, or null if none should go now. */
-    @Nullable Slice nextAhead(Sequence sequence) {
+    @Nullable
+    Slice nextAhead(Sequence sequence) {
         int first = sequence.dispatched;
         int drafted = Math.min(sequence.ahead.draft.size(), Math.min(sequence.mostGuesses(), Slice.MAX_UNVERIFIED));
         int unsent = sequence.size() + drafted - first;
@@ -253,6 +254,7 @@ final class Speculation {
 
     private boolean drafts(Sequence sequence) {
         return sequence.request.drafts()
+                && !sequence.yields
                 && !pagesExperts
                 && cost.isKnown()
                 && sequence.decodes()

@@ -107,6 +107,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         stages = new Stages(number, settings, world, term, effects::add);
         scheduler = new Scheduler(number, settings.scheduling(), Drafting.NONE)
                 .draftingFrom(world::lookUp, world::hasDraftModel)
+                .knowingUsers(Users::who, Users::scope)
                 .reportingCacheHits();
         scheduler.withPaging(() -> pagesExperts);
 
@@ -287,7 +288,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         requests.put(request.id(), row);
         if (request.embeds()) {
             row.status = Status.QUEUED;
-            tellEmbedding(new EmbeddingQueue.Input.Submit(request.id(), request.texts()));
+            tellEmbedding(new EmbeddingQueue.Input.Submit(request.id(), request.texts(), Users.who(request.user())));
             accept(row);
         } else if (row.has(RequestFeature.IMAGES)) {
             accept(row);
@@ -410,7 +411,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         row.provenance = row.provenance.then(memory);
         if (row.keepsPrefix && memory.exact()) {
             effects.add(new EngineEffect.KeepPrefix(new EngineEffect.Prefix(
-                    number, stages.pipeline(), stages.order(), row.request.prompt(), row.session)));
+                    number,
+                    stages.pipeline(),
+                    stages.order(),
+                    row.request.prompt(),
+                    row.session,
+                    Users.scope(row.request.user()))));
         }
         row.keepsPrefix = false;
     }
@@ -698,7 +704,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 with(
                         bySession.get(wish.session()),
                         row -> effects.add(new EngineEffect.Draft(
-                                number, wish, row.request.prompt().size(), Set.copyOf(bySession.keySet()))));
+                                number,
+                                wish,
+                                row.request.prompt().size(),
+                                Set.copyOf(bySession.keySet()),
+                                Users.scope(row.request.user()))));
             case Scheduler.Effect.PromptRead(long session, int cached, var scores) ->
                 with(bySession.get(session), row -> {
                     var read = new RequestEvent.PromptRead(cached, scores);

@@ -31,13 +31,22 @@ public sealed interface EngineEffect extends CoordinatorEffect {
      * @param promptSize where the text that a grammar reads begins
      * @param running the sessions that may ask again
      */
-    record Draft(long engine, Scheduler.Effect.Guess wish, int promptSize, Set<Long> running) implements EngineEffect {}
+    record Draft(long engine, Scheduler.Effect.Guess wish, int promptSize, Set<Long> running, String scope)
+            implements EngineEffect {
+        public Draft(long engine, Scheduler.Effect.Guess wish, int promptSize, Set<Long> running) {
+            this(engine, wish, promptSize, running, "");
+        }
+    }
 
     /** A stage that pages its experts has reported. */
     record Experts(Frame.ExpertReport report) implements EngineEffect {}
 
-    /** A prompt as one pipeline computes it, and the session that holds it. */
-    record Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session) {}
+    /** A prompt as one pipeline computes it, and the session that holds it. @param scope as {@link Users#scope} */
+    record Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session, String scope) {
+        public Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session) {
+            this(engine, pipeline, order, prompt, session, "");
+        }
+    }
 
     /**
      * Have all stages open the session with the longest beginning of the prompt that the nodes' disks hold.

@@ -29,7 +29,7 @@ final class PrefixRestores {
     private record Waiting(Scheduler.Request request, long untilNanos) {}
 
     /** @param request the session of the request that began it */
-    private record Restore(Epoch epoch, List<Integer> prompt, long request, boolean stale) {}
+    private record Restore(Epoch epoch, List<Integer> prompt, long request, String user, boolean stale) {}
 
     private final long number;
     private final Stages stages;
@@ -83,7 +83,7 @@ final class PrefixRestores {
 
     /** What is being restored now may be wrong. */
     void invalidate() {
-        running.replaceAll((_, each) -> new Restore(each.epoch(), each.prompt(), each.request(), true));
+        running.replaceAll((_, each) -> new Restore(each.epoch(), each.prompt(), each.request(), each.user(), true));
     }
 
     long deadlineNanos() {
@@ -97,17 +97,24 @@ final class PrefixRestores {
         for (Waiting each : waiting.isEmpty() ? List.<Waiting>of() : List.copyOf(waiting.values())) {
             Scheduler.Request request = each.request();
             // Prompts that begin alike wait for one restore, and then find it in memory.
-            boolean isUnderWay =
-                    running.values().stream().anyMatch(other -> beginAlike(other.prompt(), request.tokens()));
+            boolean isUnderWay = running.values().stream()
+                    .anyMatch(other -> Users.scope(other.user()).equals(Users.scope(request.user()))
+                            && beginAlike(other.prompt(), request.tokens()));
             if (nowNanos < each.untilNanos() && (isUnderWay || !stages.areJoined())) {
                 continue;
             }
-            if (nowNanos < each.untilNanos() && running.size() < MOST_RESTORES && mayGain(request)) {
+            if (nowNanos < each.untilNanos() && hasRoomFor(request.user()) && mayGain(request)) {
                 begin(request);
             } else {
                 release(request.session());
             }
         }
+    }
+
+    /** One user's restores leave room for another's. */
+    private boolean hasRoomFor(String user) {
+        boolean hasOne = running.values().stream().anyMatch(each -> each.user().equals(user));
+        return running.size() < MOST_RESTORES + (hasOne ? 0 : 1);
     }
 
     private static boolean beginAlike(List<Integer> one, List<Integer> other) {
@@ -117,9 +124,10 @@ final class PrefixRestores {
     private void begin(Scheduler.Request request) {
         long session = world.nextId();
         List<Integer> prompt = request.tokens().subList(0, request.promptSize());
-        running.put(session, new Restore(stages.pipeline().epoch(), prompt, request.session(), false));
+        running.put(session, new Restore(stages.pipeline().epoch(), prompt, request.session(), request.user(), false));
         out.accept(new EngineEffect.RestorePrefix(
-                new EngineEffect.Prefix(number, stages.pipeline(), stages.order(), prompt, session),
+                new EngineEffect.Prefix(
+                        number, stages.pipeline(), stages.order(), prompt, session, Users.scope(request.user())),
                 scheduler.cachedFor(request) + LEAST_GAIN,
                 LEAST_GAIN));
     }
@@ -133,7 +141,7 @@ final class PrefixRestores {
         if (result.positions() != 0) {
             int usable = restore.stale() ? 0 : Math.max(0, result.positions());
             keep.accept(new Scheduler.Input.Restored(
-                    restore.epoch(), result.session(), restore.prompt().subList(0, usable)));
+                    restore.epoch(), result.session(), restore.prompt().subList(0, usable), restore.user()));
         }
         release(restore.request());
     }

@@ -91,8 +91,22 @@ public record Request(
 
     /** @param texts at least one, each of at least one token */
     public static Request embedding(long id, List<int[]> texts) {
+        return embedding(id, "", texts);
+    }
+
+    public static Request embedding(long id, String user, List<int[]> texts) {
         return new Request(
-                id, "", Audience.WHOLE, Set.of(), List.of(), 0, Sampling.GREEDY, List.of(), Progress.NONE, null, texts);
+                id,
+                user,
+                Audience.WHOLE,
+                Set.of(),
+                List.of(),
+                0,
+                Sampling.GREEDY,
+                List.of(),
+                Progress.NONE,
+                null,
+                texts);
     }
 
     public boolean embeds() {

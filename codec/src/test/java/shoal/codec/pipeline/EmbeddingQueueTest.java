@@ -9,12 +9,14 @@ import java.nio.ByteOrder;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -74,6 +76,17 @@ class EmbeddingQueueTest {
         IntStream.range(0, 3).forEach(_ -> answer());
         assertEquals(0, sent.size());
         assertEquals(ErrorCode.CANCELLED, outcomes.get(1L));
+    }
+
+    @Test
+    void aUserWhoFillsTheQueueDelaysAnotherOnlyByTheBatchesInFlight() {
+        ready();
+        LongStream.range(0, 4)
+                .forEach(request -> feed(new Input.Submit(request, Collections.nCopies(9, new int[500]), "agent")));
+        feed(new Input.Submit(9, List.of(new int[300], new int[300]), "other"));
+        IntStream.range(0, sent.size() + 3).forEach(_ -> answer());
+        assertEquals(Set.of(9L), outcomes.keySet());
+        assertEquals(List.of(hash(new int[300]), hash(new int[300])), outcomes.get(9L));
     }
 
     @Test

@@ -122,6 +122,11 @@ final class ServingWorld extends PlainSurroundings {
     boolean tried;
 
     Set<Integer> endTokens = Set.of(HashModel.END);
+    /** Whether the stages write prompts to their disks. */
+    boolean keepsPrefixes;
+
+    private final Map<Map.Entry<String, List<Integer>>, List<List<Long>>> files = new HashMap<>();
+
     int recoveries;
     int mostUnderWay;
     long prefillTokens;
@@ -343,6 +348,10 @@ final class ServingWorld extends PlainSurroundings {
         driver.feed(new EngineInput.Abort(session, ErrorCode.CANCELLED, "its client has gone"));
     }
 
+    void dropCache() {
+        driver.feed(new EngineInput.DropCache());
+    }
+
     void enough(long session) {
         driver.feed(new EngineInput.Enough(session, answers.get(session).tokens.size()));
     }
@@ -461,9 +470,24 @@ final class ServingWorld extends PlainSurroundings {
                 toStage(-1, ids.indexOf(node), frame);
             }
             case EngineEffect.Tell(long request, RequestEvent event) -> hear(request, event);
-            case EngineEffect.Draft(long _, Scheduler.Effect.Guess wish, int _, var _) -> guessLater(wish);
-            case EngineEffect.RestorePrefix wish ->
-                driver.feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0));
+            case EngineEffect.Draft(long _, Scheduler.Effect.Guess wish, int _, var _, var _) -> guessLater(wish);
+            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix)
+            when keepsPrefixes ->
+                files.put(
+                        Map.entry(prefix.scope(), prefix.prompt()),
+                        Stream.of(machines)
+                                .map(machine -> machine.cache(
+                                        prefix.session(), (prefix.prompt().size() - 1) / 16 * 16))
+                                .toList());
+            case EngineEffect.RestorePrefix(EngineEffect.Prefix prefix, int _, int _) -> {
+                List<List<Long>> file = files.getOrDefault(Map.entry(prefix.scope(), prefix.prompt()), List.of());
+                IntStream.range(0, file.size())
+                        .forEach(slot -> machines[slot].restore(prefix.session(), file.get(slot)));
+                driver.feed(new EngineInput.Restored(
+                        NUMBER,
+                        prefix.session(),
+                        file.isEmpty() ? 0 : file.getFirst().size()));
+            }
             case EngineEffect.Slow _ -> slowStages++;
             case EngineEffect.Proven(Epoch of) -> {
                 assertEquals(epoch, of);

@@ -177,7 +177,7 @@ final class SimCoordinator extends SimSurroundings {
             case EngineEffect.CloseStage(NodeId id, Command.ExecuteTask task) ->
                 stream(cluster.host(id))
                         .send(far -> model.node(cluster.host(id)).execute(task, far));
-            case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish, int _, var _) -> {
+            case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish, int _, var _, var _) -> {
                 List<Proposal> drafts = cluster.draft(wish.tokens(), wish.most()).stream()
                         .map(token -> new Proposal(token, Proposal.Source.MODEL))
                         .toList();

@@ -87,13 +87,13 @@ public final class StageModel {
     }
 
     /** Null unless the stage holds so many positions of the session. */
-    @Nullable List<Long> cache(long session, int positions) {
+    public @Nullable List<Long> cache(long session, int positions) {
         return ledger.length(session) < positions
                 ? null
                 : List.copyOf(inputs.getOrDefault(session, List.of()).subList(0, positions));
     }
 
-    void restore(long session, List<Long> cache) {
+    public void restore(long session, List<Long> cache) {
         inputs.put(session, new ArrayList<>(cache));
         ledger.restored(session, cache.size());
     }
