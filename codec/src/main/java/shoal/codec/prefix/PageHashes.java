@@ -1,5 +1,6 @@
 package shoal.codec.prefix;
 
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Bounds;
@@ -20,8 +21,13 @@ public record PageHashes(List<Hash256> hashes) {
 
     /** The hashes of the whole pages among the first count tokens. */
     public static PageHashes of(int[] tokens, int count) {
+        return of(tokens, count, "");
+    }
+
+    /** @param scope no hash equals one of another scope; empty for the common one */
+    public static PageHashes of(int[] tokens, int count, String scope) {
         var hashes = new ArrayList<Hash256>();
-        Hash256 before = Hash256.ZERO;
+        Hash256 before = scope.isEmpty() ? Hash256.ZERO : Hash256.sha256(scope.getBytes(StandardCharsets.UTF_8));
         for (int page = 0; page < Math.min(count / PAGE_POSITIONS, MAX_PAGES); page++) {
             var bytes = new ByteWriter().putHash(before);
             for (int i = 0; i < PAGE_POSITIONS; i++) {

@@ -48,6 +48,9 @@ public sealed interface PrefixMessage {
     /** A lookup, which is answered by {@link Found}. */
     record Find(Subject subject) implements PrefixMessage {}
 
+    /** The same among the prefixes that were made to be shared. An older node refuses it. */
+    record FindMade(Subject subject) implements PrefixMessage {}
+
     record Found(String cache, List<Coverage> coverages) implements PrefixMessage {}
 
     /** Asks for a file with these layers of all the subject's pages. It is answered by {@link Lent}. */
@@ -73,6 +76,7 @@ public sealed interface PrefixMessage {
         var out = new ByteWriter();
         switch (this) {
             case Find find -> put(out.putByte(0), find.subject());
+            case FindMade find -> put(out.putByte(9), find.subject());
             case Found found ->
                 Fields.putList(
                         out.putByte(1).putText(found.cache()),
@@ -100,7 +104,7 @@ public sealed interface PrefixMessage {
             throw new MalformedException(frame.type() + " is no message about prefixes");
         }
         return Fields.readWhole(message, "a message about prefixes", in -> switch ((int)
-                in.readVarint("message", 0, 8)) {
+                in.readVarint("message", 0, 9)) {
             case 0 -> new Find(subject(in));
             case 1 ->
                 new Found(
@@ -119,6 +123,7 @@ public sealed interface PrefixMessage {
             case 5 -> new Keep(subject(in), place(in));
             case 6 -> new Done();
             case 7 -> new Return(in.readHash("pieces root"));
+            case 9 -> new FindMade(subject(in));
             default -> new Purge(in.readHash("model"));
         });
     }

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -137,6 +138,33 @@ class PeopleSimTest {
         }
         world.runUntil(world::allOver);
         world.check("without pause");
+    }
+
+    /** The world compares each answer with the undisturbed one, and the pages that are left. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
+    void givingWayChangesNoAnswerWhileMachinesDie(int seed) {
+        var dice = new Random(seed);
+        int stages = 1 + dice.nextInt(3);
+        start(Costs.TINY, stages, 1 + dice.nextInt(8), 1000, 1024 << dice.nextInt(3), seed % 3 == 0 ? 2 : 0);
+        world.looksUp = dice.nextBoolean();
+        world.runsAhead = dice.nextBoolean();
+        world.start();
+        List<Integer> shared = world.randomPrompt(200);
+        for (int i = 0; i < 60; i++) {
+            var prompt = new ArrayList<>(shared.subList(0, dice.nextInt(200)));
+            prompt.addAll(world.randomPrompt(1 + dice.nextInt(300)));
+            Answer answer = ask(dice.nextInt(3) > 0 ? AGENT : OTHER + dice.nextInt(3), prompt, 1 + dice.nextInt(150));
+            world.simulation.runFor(Duration.ofMillis(dice.nextInt(150)));
+            switch (dice.nextInt(15)) {
+                case 0 -> world.kill(Set.of(dice.nextInt(stages)));
+                case 1, 2 -> world.cancel(answer.request.session() - dice.nextInt(2));
+                default -> {}
+            }
+        }
+        world.runUntil(world::allOver);
+        world.answers.values().forEach(each -> assertTrue(each.end.matches("LENGTH|CANCELLED.*"), each.end));
+        world.check("seed " + seed);
     }
 
     @Test

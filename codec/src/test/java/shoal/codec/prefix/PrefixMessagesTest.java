@@ -29,6 +29,7 @@ class PrefixMessagesTest {
         var loan = new PrefixMessage.Loan(new NodeId(HASH), HASH, 1L << 33, List.of(new Endpoint("::1", 9)));
         for (PrefixMessage message : List.of(
                 new PrefixMessage.Find(subject),
+                new PrefixMessage.FindMade(subject),
                 new PrefixMessage.Found("f16", List.of(new Coverage(new LayerRange(1, 2), 32, List.of(16, 32)))),
                 new PrefixMessage.Lend(subject, new LayerRange(3, 4)),
                 new PrefixMessage.Lent(loan),

@@ -8,6 +8,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.expert.GatekeeperTraining;
 import shoal.codec.residency.ModelCard;
+import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Replies;
@@ -31,7 +32,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
                 .require(model)
                 .ask(Addresses.ANNOUNCE_PROMPT, new Local.AnnouncePrompt(text(body)))
                 // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
-                .map(told -> ProxyServer.asksOnly(request.request())
+                .map(told -> ProxyServer.asksOnly(request.request()) || isOfPerson(request)
                         ? new Local.ExpertPredictorReport(
                                 Map.of("paging", told.report().getOrDefault("paging", false)))
                         : told)
@@ -53,6 +54,12 @@ record ExpertPredictorRoutes(ModelRouter models) {
     }
 
     private Future<?> gatekeeper(RoutingContext request, ObjectNode body, ModelCard model) {
+        if (isOfPerson(request)) {
+            throw ApiException.of(
+                    403,
+                    "permission_error",
+                    "the gatekeeper tells of others' prompts, so a person's key does not open it. Run shoal gatekeeper on the owner's machine");
+        }
         Integer clusters = Fields.flag(body, "train")
                 ? Fields.whole(body, "clusters", 0, 0, GatekeeperTraining.MOST_CLUSTERS)
                 : null;
@@ -66,6 +73,10 @@ record ExpertPredictorRoutes(ModelRouter models) {
                 .require(model)
                 .ask(Addresses.GATEKEEPER, new Local.AskExpertPredictor(clusters))
                 .onSuccess(told -> write(request, told));
+    }
+
+    private boolean isOfPerson(RoutingContext request) {
+        return Users.isPerson(models.pictures().user(request));
     }
 
     private static void write(RoutingContext request, Local.ExpertPredictorReport told) {

@@ -16,6 +16,7 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
+import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodies;
@@ -135,14 +136,16 @@ record StatusRoutes(
         atCoordinator(
                 request,
                 here -> bodies.read(request)
-                        .compose(body -> here.ask(Addresses.PROOF, SwarmPages.askProof(body)))
+                        .compose(body -> here.ask(
+                                Addresses.PROOF,
+                                SwarmPages.askProof(body, models.pictures().user(request))))
                         .onSuccess(proof -> Replies.write(request, 200, SwarmPages.proof(proof))));
     }
 
     private Future<?> evidence(RoutingContext request) {
         Profile profile = coordinating.get();
         String node = request.pathParam("node");
-        if (!profile.audit().publish()) {
+        if (!profile.audit().publish() || Users.isPerson(models.pictures().user(request))) {
             throw ApiException.of(
                     403,
                     "permission_error",

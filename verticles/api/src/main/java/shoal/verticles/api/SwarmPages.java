@@ -105,7 +105,7 @@ final class SwarmPages {
     }
 
     /** @throws ApiException for a field that is wrong */
-    static Local.AskProof askProof(ObjectNode body) {
+    static Local.AskProof askProof(ObjectNode body, String user) {
         JsonNode prompt = body.path("prompt");
         JsonNode tokens = body.path("tokens");
         if (!prompt.isString()) {
@@ -117,7 +117,7 @@ final class SwarmPages {
         if (tokens.asInt() < 1 || tokens.asInt() > MAX_PROOF_TOKENS) {
             throw ApiException.refused("tokens is " + tokens + ", allowed are 1.." + MAX_PROOF_TOKENS);
         }
-        return new Local.AskProof(prompt.asString(), tokens.asInt());
+        return new Local.AskProof(prompt.asString(), tokens.asInt(), user);
     }
 
     static ObjectNode proof(Local.Proof proof) {

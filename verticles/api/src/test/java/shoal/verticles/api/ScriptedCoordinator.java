@@ -57,7 +57,7 @@ final class ScriptedCoordinator implements AutoCloseable {
     private final List<Local> asked = new CopyOnWriteArrayList<>();
     private final QuicEndpoint endpoint;
     private final String url;
-    private volatile List<ReplyEvent> reply = List.of();
+    private volatile List<ReplyEvent> reply = List.of(new ReplyEvent.Text("Yes."));
 
     ScriptedCoordinator() {
         this(null, null);
@@ -78,6 +78,7 @@ final class ScriptedCoordinator implements AutoCloseable {
                 "", 1, "llama", "F16", 1, 1, 512, "template", List.of("completion", "embedding", "rerank"));
         FixedPicture.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(Addresses.START_GENERATION, this::generate);
+        bus.answerLocally(Addresses.JOURNAL, _ -> Future.succeededFuture(new Local.InJournal(null)));
         bus.answerLocally(Addresses.TOKENIZE, wish -> {
             asked.add(wish);
             return Future.succeededFuture(PROMPT);

@@ -42,7 +42,8 @@ public final class SwarmView {
     }
 
     /** Null on a machine that may not ask. */
-    @Nullable String page() {
+    @Nullable
+    String page() {
         return page;
     }
 
@@ -119,7 +120,7 @@ public final class SwarmView {
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
     public Future<List<JsonNode>> models(SwarmPicture swarm) {
         List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
-        return onLoop(() -> CoordinatorPages.ofEach(peers, asked, "/v1/shoal/nodes", CoordinatorPages.USUAL_BYTES));
+        return onLoop(() -> CoordinatorPages.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorPages.USUAL_BYTES));
     }
 
     /** As {@link CommandBus#picture}, on any thread. */

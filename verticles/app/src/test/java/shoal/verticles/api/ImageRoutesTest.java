@@ -1,6 +1,7 @@
 package shoal.verticles.api;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
@@ -18,9 +19,11 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.Role;
 import shoal.verticles.TinyModels;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.launcher.AsUser;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
 import tools.jackson.databind.JsonNode;
@@ -35,6 +38,7 @@ final class ImageRoutesTest {
     private static HttpServer web;
     private static LocalSwarm swarm;
     private static URI base;
+    private static RoleProcess coordinator;
     private static JsonNode reference;
 
     @BeforeAll
@@ -61,7 +65,7 @@ final class ImageRoutesTest {
                 .forEach(reader::set);
         swarm.start(Role.RENDEZVOUS, "rendezvous", apart.andThen(reader -> reader.set("store.seedDirectory=" + seeds)));
         swarm.start(Role.NODE, "node", apart);
-        RoleProcess coordinator = swarm.start(Role.COORDINATOR, "coordinator", apart);
+        coordinator = swarm.start(Role.COORDINATOR, "coordinator", apart);
         swarm.awaitServing(coordinator);
         base = URI.create(coordinator.api());
     }
@@ -164,6 +168,12 @@ final class ImageRoutesTest {
                 "'max_tokens':1,'messages':[{'role':'user','images':['" + damaged
                         + "']},{'role':'user','content':'a'}]");
         assertEquals("unreadable", later.at("/warnings/0/code").asString(""), later::toString);
+        String toAnother = new AsUser(coordinator.running(), Users.PERSON + "ann")
+                .ask(
+                        "/api/chat",
+                        "{'stream':false,'messages':[{'role':'user','images':['" + damaged
+                                + "']},{'role':'user','content':'a'}]}");
+        assertFalse(toAnother.contains("unreadable"), "a person learns that somebody has sent it");
     }
 
     private static void assertRefused(String url, String remedy) throws Exception {

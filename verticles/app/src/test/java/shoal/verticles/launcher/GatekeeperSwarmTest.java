@@ -17,6 +17,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.codec.expert.ExpertId;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import tools.jackson.databind.JsonNode;
@@ -91,6 +92,17 @@ class GatekeeperSwarmTest {
                             .toList());
             String metrics = send(HttpRequest.newBuilder(api.resolve("/metrics")));
             assertTrue(metrics.matches("(?s).*\nshoal_expert_misses_total\\{[^}]*} [1-9].*"), metrics);
+            var person = new AsUser(swarm.running("coordinator"), Users.PERSON + "ann");
+            person.ask("/v1/completions", "{'max_tokens':3,'prompt':'a secret'}");
+            person.ask("/v1/completions", "{'max_tokens':3,'prompt':'a secret'}");
+            int learnt = post("/v1/shoal/gatekeeper", "{}").path("requests").asInt();
+            person.ask("/v1/completions", "{'max_tokens':3,'prompt':'a secret'}");
+            person.ask("/v1/completions", "{'max_tokens':3,'prompt':'a secret'}");
+            assertEquals(
+                    learnt, post("/v1/shoal/gatekeeper", "{}").path("requests").asInt());
+            assertEquals("{\"paging\":true}", person.ask("/v1/shoal/prefetch", "{'prompt':'the rabbit'}"));
+            assertTrue(person.ask("/v1/shoal/gatekeeper", "{}").contains("permission_error"));
+
             JsonNode trained = post("/v1/shoal/gatekeeper", "{'train':true}");
             assertEquals("classifier", trained.at("/clusters/1/by").asString(), trained::toString);
 

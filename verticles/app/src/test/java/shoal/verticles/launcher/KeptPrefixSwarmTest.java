@@ -39,8 +39,11 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.prefix.StateKind;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageHost;
@@ -66,6 +69,7 @@ class KeptPrefixSwarmTest {
 
     private final CapturedLog log = new CapturedLog();
     private URI completions;
+    private RoleProcess coordinator;
     private Path model;
 
     @BeforeEach
@@ -105,6 +109,52 @@ class KeptPrefixSwarmTest {
                         "only its own layers");
             }
         }
+    }
+
+    @Test
+    void aPersonFindsTheirOwnFilesAndMadeOnesButNobodyElses() throws Exception {
+        String written = ".* is kept on the disk";
+        Path common;
+        try (var _ = swarm(1, "a")) {
+            post();
+            log.awaitLine(written);
+            common = kept("a");
+            assertEquals(0, cachedFor("ann"));
+            log.awaitLine(written);
+            onlyItsPersonFindsAnAnswerInTheJournal();
+        }
+        Path aside = Files.move(common, directory.resolve("aside"));
+        try (var _ = swarm(1, "a")) {
+            assertEquals(List.of(KEPT, 0, 0), List.of(cachedFor("ann"), cachedFor("ben"), cached(post())));
+            Files.move(aside, Files.createDirectories(directory.resolve("made")).resolve("for-all.prefix"));
+            assertEquals(KEPT, cachedFor("cem"));
+        }
+    }
+
+    private int cachedFor(String person) {
+        return cached(JsonMapper.shared()
+                .readTree(new AsUser(coordinator.running(), Users.PERSON + person)
+                        .ask("/v1/completions", "{'max_tokens':1,'prompt':" + PROMPT + "}")));
+    }
+
+    private void onlyItsPersonFindsAnAnswerInTheJournal() {
+        String ann = Users.PERSON + "ann";
+        String id = new AsUser(coordinator.running(), Users.behind("one", ann))
+                .ask(
+                        "/v1/completions",
+                        "{'max_tokens':1,'prompt':[5],'stream':true,'stream_options':{'resumable':true}}")
+                .replaceFirst("(?s).*?\"id\":\"([^\"]+).*", "$1");
+        assertEquals(
+                List.of(Users.behind("one", ann), ann),
+                Stream.of(Users.behind("one", ann), ann, Users.behind("two", ann), Users.PERSON + "ben", "127.0.0.1")
+                        .filter(user -> coordinator
+                                        .running()
+                                        .bus()
+                                        .ask(Addresses.JOURNAL, new Local.AskJournal(id, user))
+                                        .await()
+                                        .begun()
+                                != null)
+                        .toList());
     }
 
     @Tag("slow")
@@ -177,9 +227,16 @@ class KeptPrefixSwarmTest {
         var swarm = new LocalSwarm(directory, "test");
         start(swarm, Role.RENDEZVOUS, "rendezvous", "store.seedDirectory=" + model.getParent());
         for (String node : nodes) {
-            start(swarm, Role.NODE, node, "compute.device=cpu", "compute.threads=1", "prefill.serve=true");
+            start(
+                    swarm,
+                    Role.NODE,
+                    node,
+                    "compute.device=cpu",
+                    "compute.threads=1",
+                    "prefill.serve=true",
+                    "prefix.madeDirectory=" + directory.resolve("made"));
         }
-        RoleProcess coordinator = start(
+        coordinator = start(
                 swarm,
                 Role.COORDINATOR,
                 "coordinator",

@@ -477,6 +477,12 @@ public sealed interface Local {
 
         /** The same job under another id, and for a generation from where another coordinator has brought it. */
         Job as(String other, @Nullable Resumed from);
+
+        /** Whose turn it takes, and whose caches it uses. */
+        String user();
+
+        /** The same job of this user. */
+        Job by(String user);
     }
 
     /**
@@ -515,7 +521,12 @@ public sealed interface Local {
             return with(other, client, from);
         }
 
-        /** The same request of this user in the fair queue. */
+        @Override
+        public String user() {
+            return client.user();
+        }
+
+        @Override
         public StartGeneration by(String user) {
             return with(
                     id,
@@ -563,9 +574,9 @@ public sealed interface Local {
     record Resumed(List<Integer> prompt, Progress progress) {}
 
     /** Asks the journal for an answer that a client wants to fetch. */
-    record AskJournal(String answer) implements Local {}
+    record AskJournal(String answer, String user) implements Local {}
 
-    /** @param begun null if the journal does not have it */
+    /** @param begun null if the journal does not have it for that user */
     record InJournal(Frame.@Nullable JournalBegun begun) implements Local {}
 
     /** The answer to a {@link StartGeneration}: the generation runs, or the coordinator refuses it. */
@@ -590,7 +601,15 @@ public sealed interface Local {
     record PromptTooLong(int promptTokens, int contextLength) implements Admission, EmbedOutcome {}
 
     /** Asks for a prompt's tokens. The two flags apply to a text, as in {@code Tokenizer.encode}. */
-    record Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial) implements Local {}
+    record Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial, String user) implements Local {
+        public Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial) {
+            this(prompt, addSpecial, parseSpecial, "");
+        }
+
+        public Tokenize by(String other) {
+            return new Tokenize(prompt, addSpecial, parseSpecial, other);
+        }
+    }
 
     /** @param vocabulary gives the bytes of a token id; control tokens give their text */
     record Tokenized(List<Integer> ids, IntFunction<byte[]> vocabulary) implements Local {
@@ -641,7 +660,8 @@ public sealed interface Local {
             List<Prompt> inputs,
             @Nullable Boolean truncate,
             int maxTokens,
-            int dimensions)
+            int dimensions,
+            String user)
             implements Job {
         public Embed(
                 @Nullable String query,
@@ -649,12 +669,17 @@ public sealed interface Local {
                 @Nullable Boolean truncate,
                 int maxTokens,
                 int dimensions) {
-            this(UUID.randomUUID().toString(), query, inputs, truncate, maxTokens, dimensions);
+            this(UUID.randomUUID().toString(), query, inputs, truncate, maxTokens, dimensions, "");
         }
 
         @Override
         public Embed as(String other, @Nullable Resumed from) {
-            return new Embed(other, query, inputs, truncate, maxTokens, dimensions);
+            return new Embed(other, query, inputs, truncate, maxTokens, dimensions, user);
+        }
+
+        @Override
+        public Embed by(String other) {
+            return new Embed(id, query, inputs, truncate, maxTokens, dimensions, other);
         }
     }
 
@@ -978,7 +1003,7 @@ public sealed interface Local {
     record PlanReply(Map<String, Object> report) implements Local {}
 
     /** Generate some tokens, and have every stage say what went in and out. */
-    record AskProof(String prompt, int tokens) implements Local {}
+    record AskProof(String prompt, int tokens, String user) implements Local {}
 
     /**
      * What the swarm consists of, and what its stages noted of one generation.

@@ -25,12 +25,14 @@ public final class CoordinatorPages {
     private CoordinatorPages() {}
 
     /** Asks each about its model. An error is a page too, and those that do not answer are left out. */
-    public static Future<List<JsonNode>> ofEach(Peers peers, List<CoordinatorCard> cards, String path, int maxBytes) {
+    public static Future<List<JsonNode>> ofEach(
+            Peers peers, List<CoordinatorCard> cards, String path, String user, int maxBytes) {
         List<Future<JsonNode>> asked = cards.stream()
                 .map(card -> get(
                         peers,
                         card.coordinator(),
                         path + "?model=" + URLEncoder.encode(card.file(), StandardCharsets.UTF_8),
+                        user,
                         PAGE_TIMEOUT,
                         maxBytes))
                 .toList();
@@ -41,7 +43,9 @@ public final class CoordinatorPages {
                         .toList()));
     }
 
-    public static Future<JsonNode> get(Peers peers, NodeId coordinator, String path, Duration timeout, int maxBytes) {
+    /** @param user on whose behalf it is asked; empty for the machine's own */
+    public static Future<JsonNode> get(
+            Peers peers, NodeId coordinator, String path, String user, Duration timeout, int maxBytes) {
         Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         peers.connect(coordinator)
@@ -61,7 +65,7 @@ public final class CoordinatorPages {
                             told.tryFail("it answered " + frame.type());
                         }
                     });
-                    stream.send(new Frame.DoorAsk("GET", path, "", "", ByteBuffer.allocate(0)));
+                    stream.send(new Frame.DoorAsk("GET", path, "", user, ByteBuffer.allocate(0)));
                     told.future().onFailure(_ -> stream.reset());
                 });
         peers.vertx().setTimer(timeout.toMillis(), _ -> told.tryFail("it takes too long"));

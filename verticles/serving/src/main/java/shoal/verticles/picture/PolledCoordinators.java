@@ -168,7 +168,7 @@ final class PolledCoordinators {
     }
 
     private Future<?> ask(NodeId coordinator) {
-        return CoordinatorPages.get(peers, coordinator, "/v1/models", ASK_TIMEOUT, CoordinatorPages.USUAL_BYTES)
+        return CoordinatorPages.get(peers, coordinator, "/v1/models", "", ASK_TIMEOUT, CoordinatorPages.USUAL_BYTES)
                 .onSuccess(list -> {
                     unanswered.remove(coordinator);
                     tell(coordinator, cards(coordinator, list));

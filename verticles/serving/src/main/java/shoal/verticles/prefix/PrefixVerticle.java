@@ -114,7 +114,8 @@ public final class PrefixVerticle extends VerticleBase {
 
     private Future<? extends PrefixMessage> answer(PrefixMessage question, NodeId coordinator) {
         return switch (question) {
-            case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject()), false);
+            case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject(), false), false);
+            case PrefixMessage.FindMade find -> readers.executeBlocking(() -> find(find.subject(), true), false);
             case PrefixMessage.Lend lend -> lend(lend);
             case PrefixMessage.Purge purge -> purge(purge.model()::equals);
             case PrefixMessage.Return back -> endLoan(back.piecesRoot()).map(new PrefixMessage.Done());
@@ -140,10 +141,12 @@ public final class PrefixVerticle extends VerticleBase {
                 Addresses.STAGE_SESSIONS, new Local.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
     }
 
-    private PrefixMessage.Found find(PrefixMessage.Subject subject) throws IOException {
+    private PrefixMessage.Found find(PrefixMessage.Subject subject, boolean onlyMade) throws IOException {
         return new PrefixMessage.Found(
                 profile.compute().cache(),
                 shelf.sources(kind(subject), subject.pages()).stream()
+                        .filter(source ->
+                                !onlyMade || source.holder().toString().endsWith(PrefixStore.MADE))
                         .map(PrefixChoice.Source::coverage)
                         .toList());
     }

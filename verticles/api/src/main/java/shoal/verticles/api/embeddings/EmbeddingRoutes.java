@@ -100,7 +100,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
         OwnedAnswer answer = models.own(
                 request,
                 model,
-                call.request(),
+                call.request().by(models.pictures().user(request)),
                 news -> {
                     switch (news) {
                         case Local.Embedded vectors -> result.tryComplete(vectors);

@@ -5,6 +5,7 @@ import io.vertx.core.Vertx;
 import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
@@ -13,6 +14,7 @@ import java.util.function.Function;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.TraceContext;
@@ -39,8 +41,8 @@ public final class Generator {
     private final ModelRouter models;
     private final Pdfs pdfs;
 
-    /** The answers that are being taken out of the journal. */
-    private final Map<String, Future<Boolean>> adoptions = new HashMap<>();
+    /** The answers that are being taken out of the journal, by id and scope. */
+    private final Map<List<String>, Future<Boolean>> adoptions = new HashMap<>();
 
     public Generator(Vertx vertx, JsonBodies bodies, ModelRouter models, ApiMetrics metrics, Duration keepAlive) {
         shared = new Run.Shared(vertx, models, new KeptStreams(vertx), metrics, keepAlive);
@@ -92,7 +94,9 @@ public final class Generator {
     /** @param reader runs on a worker */
     public Future<Local.Tokenized> tokenize(RoutingContext request, ModelCard model, Callable<Local.Tokenize> reader) {
         return bodies.onWorker(request, reader)
-                .compose(wish -> models.here().require(model).ask(Addresses.TOKENIZE, wish));
+                .compose(wish -> models.here()
+                        .require(model)
+                        .ask(Addresses.TOKENIZE, wish.by(models.pictures().user(request))));
     }
 
     /**
@@ -104,11 +108,12 @@ public final class Generator {
     public void resume(RoutingContext request, Function<JsonNode, AnswerForm> forms) {
         KeptStreams streams = shared.streams();
         String id = request.pathParam("id");
-        if (streams.has(id)) {
-            streams.resume(request);
+        String user = models.pictures().user(request);
+        if (streams.has(id, user)) {
+            streams.resume(request, user);
             return;
         }
-        adoptOnce(id, forms)
+        adoptOnce(id, user, forms)
                 .compose(here ->
                         here ? Future.succeededFuture(false) : models.proxy().offerToAny(request))
                 .compose(forwarded -> forwarded
@@ -118,33 +123,34 @@ public final class Generator {
                                 .map(SwarmPicture::alone)
                                 .map(swarm -> swarm.cards().isEmpty() ? swarm.health() : swarm.overview(""))
                                 .compose(state -> {
-                                    if (!state.ready() && !streams.has(id)) {
+                                    if (!state.ready() && !streams.has(id, user)) {
                                         throw ApiException.notReady(state.trouble());
                                     }
                                     // This machine may have taken over while the others were asked.
-                                    return adoptOnce(id, forms).map(found -> {
-                                        streams.resume(request);
+                                    return adoptOnce(id, user, forms).map(found -> {
+                                        streams.resume(request, user);
                                         return found;
                                     });
                                 }))
                 .onFailure(request::fail);
     }
 
-    private Future<Boolean> adoptOnce(String id, Function<JsonNode, AnswerForm> forms) {
-        return shared.streams().has(id)
+    private Future<Boolean> adoptOnce(String id, String user, Function<JsonNode, AnswerForm> forms) {
+        List<String> key = List.of(id, Users.scope(user));
+        return shared.streams().has(id, user)
                 ? Future.succeededFuture(true)
-                : adoptions.computeIfAbsent(id, _ -> adopt(id, forms)).onComplete(_ -> adoptions.remove(id));
+                : adoptions.computeIfAbsent(key, _ -> adopt(id, user, forms)).onComplete(_ -> adoptions.remove(key));
     }
 
     /** Makes this machine the owner of an answer that one of its coordinators has in the journal, and completes with whether one has. */
-    private Future<Boolean> adopt(String id, Function<JsonNode, AnswerForm> forms) {
+    private Future<Boolean> adopt(String id, String user, Function<JsonNode, AnswerForm> forms) {
         return models.pictures().whole(false).compose(swarm -> {
             Future<Boolean> adopted = Future.succeededFuture(false);
             for (CoordinatorCard own : swarm.alone().cards()) {
                 if (own.duty().takesRequests() && models.here().of(own.file()) instanceof CommandBus bus) {
                     adopted = adopted.compose(done -> done
                             ? Future.succeededFuture(true)
-                            : bus.ask(Addresses.JOURNAL, new Local.AskJournal(id))
+                            : bus.ask(Addresses.JOURNAL, new Local.AskJournal(id, user))
                                     .compose(found -> found.begun() instanceof Frame.JournalBegun begun
                                             ? goOn(swarm.model(own.file()), id, begun, forms)
                                                     .map(true)

@@ -5,6 +5,7 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 
 /**
@@ -22,11 +23,13 @@ final class KeptStreams {
     private final Map<String, Kept> streams = new LinkedHashMap<>();
 
     private static final class Kept {
+        private final String user;
         private final EventLog log;
         private final Runnable cancel;
         private long timer = -1;
 
-        Kept(EventLog log, Runnable cancel) {
+        Kept(String user, EventLog log, Runnable cancel) {
+            this.user = user;
             this.log = log;
             this.cancel = cancel;
         }
@@ -37,12 +40,13 @@ final class KeptStreams {
     }
 
     /** @param cancel ends the answer when no client has resumed it in time */
-    void keep(String id, EventLog log, Runnable cancel) {
-        streams.put(id, new Kept(log, cancel));
+    void keep(String id, String user, EventLog log, Runnable cancel) {
+        streams.put(id, new Kept(user, log, cancel));
     }
 
-    boolean has(String id) {
-        return streams.containsKey(id);
+    /** Another's stream counts as unknown. */
+    boolean has(String id, String user) {
+        return streams.get(id) instanceof Kept kept && Users.mayRead(user, kept.user);
     }
 
     void forget(String id) {
@@ -96,10 +100,10 @@ final class KeptStreams {
     }
 
     /** {@code GET /v1/shoal/streams/ID}, with {@code Last-Event-ID}. */
-    void resume(RoutingContext request) {
+    void resume(RoutingContext request, String user) {
         String id = request.pathParam("id");
         Kept kept = streams.get(id);
-        if (kept == null) {
+        if (kept == null || !has(id, user)) {
             throw ApiException.notFound("there is no stream '" + id
                     + "' to go on with: it was not asked for with stream_options.resumable, or it had no client for "
                     + KEEP_MILLIS / 1000 + " s");

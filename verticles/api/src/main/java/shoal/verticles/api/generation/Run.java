@@ -137,7 +137,7 @@ final class Run {
         }));
         answer = begun;
         if (form.journal() != null) {
-            shared.streams().keep(id, log, this::cancel);
+            shared.streams().keep(id, clients.apply(0).user(), log, this::cancel);
         }
         if (streamed && request != null) {
             log.hear(request.response(), -1);

@@ -2,6 +2,7 @@ package shoal.verticles.api.openai;
 
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
+import java.util.function.Function;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.ModelJson;
@@ -14,13 +15,16 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
         router.post("/v1/chat/completions").handler(models.owning(generator.route(CompletionRequest::chat)));
         router.post("/v1/completions")
                 .handler(models.owning(generator.route((body, _) -> CompletionRequest.completion(body))));
-        var sharing = new ResponseSharing(store, models);
-        ModelRouter.Route respond =
-                generator.route((body, warnings) -> new ResponseRequest(body, store, warnings).translate());
-        router.post("/v1/responses")
-                .handler(models.owning((request, body, model) ->
-                        sharing.fetch(body).compose(_ -> respond.answer(request, body, model))));
-        router.get(ResponseSharing.PATH + ":id").handler(sharing::tell);
+        Function<RoutingContext, ResponseSharing> sharing =
+                request -> new ResponseSharing(store.of(models.pictures().user(request)), models);
+        router.post("/v1/responses").handler(models.owning((request, body, model) -> {
+            ResponseSharing own = sharing.apply(request);
+            ModelRouter.Route respond =
+                    generator.route((read, warnings) -> new ResponseRequest(read, own.store(), warnings).translate());
+            return own.fetch(body).compose(_ -> respond.answer(request, body, model));
+        }));
+        router.get(ResponseSharing.PATH + ":id")
+                .handler(request -> sharing.apply(request).tell(request));
         router.get("/v1/models").handler(this::listModels);
         router.get("/v1/models/:id").handler(this::showModel);
         router.getWithRegex("/v1/models/(?<id>.+)")

@@ -30,13 +30,13 @@ import tools.jackson.databind.node.ObjectNode;
 final class ResponseRequest {
     private final ObjectNode body;
     private final Warnings warnings;
-    private final ResponseStore store;
+    private final ResponseStore.View store;
     private final ChatBody chat;
     private final Map<String, ResponseTool> tools = new HashMap<>();
     private final ArrayNode conversation = JsonMapper.shared().createArrayNode();
     private long recalledChars;
 
-    ResponseRequest(ObjectNode body, ResponseStore store, Warnings warnings) {
+    ResponseRequest(ObjectNode body, ResponseStore.View store, Warnings warnings) {
         this.warnings = warnings;
         this.body = body;
         this.store = store;

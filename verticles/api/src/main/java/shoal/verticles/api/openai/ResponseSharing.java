@@ -16,10 +16,10 @@ import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.util.RawValue;
 
 /** Lets a conversation go on with another model, whose coordinator fetches what the first one has kept. One event loop. */
-record ResponseSharing(ResponseStore store, ModelRouter models) {
+record ResponseSharing(ResponseStore.View store, ModelRouter models) {
     static final String PATH = "/v1/shoal/responses/";
 
-    /** Ids are drawn at random, so to know one is the right to read it. */
+    /** Ids are drawn at random. Among those who are no person, to know one is the right to read it. */
     private static final Pattern ID = Pattern.compile("[a-z]{2,4}_[0-9a-f-]{24,36}");
 
     void tell(RoutingContext request) {
@@ -54,7 +54,7 @@ record ResponseSharing(ResponseStore store, ModelRouter models) {
         }
         String id = missing.next();
         models.proxy()
-                .askOthers(PATH + id, JsonBodies.MAX_WITH_IMAGES)
+                .askOthers(PATH + id, store.user, JsonBodies.MAX_WITH_IMAGES)
                 .onFailure(done::fail)
                 .onSuccess(pages -> {
                     JsonNode page = pages.stream()

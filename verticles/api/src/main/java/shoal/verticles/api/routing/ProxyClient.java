@@ -135,9 +135,9 @@ public final class ProxyClient {
     }
 
     /** Asks a coordinator of each model on the other machines for a JSON page. An error is a page too. */
-    public Future<List<JsonNode>> askOthers(String path, int maxBytes) {
+    public Future<List<JsonNode>> askOthers(String path, String user, int maxBytes) {
         return pictures.whole(true)
-                .compose(swarm -> CoordinatorPages.ofEach(peers, swarm.others().speakers(), path, maxBytes));
+                .compose(swarm -> CoordinatorPages.ofEach(peers, swarm.others().speakers(), path, user, maxBytes));
     }
 
     /**

@@ -75,11 +75,13 @@ final class ProxyMessages {
         return new Frame.DoorMessage(writer.out.asBuffer());
     }
 
-    /** A job ends with the file of its model, since a machine coordinates several. */
+    /** A job ends with the file of its model, since a machine coordinates several. That of an embedding is followed by its user. */
     static Frame write(Local.Job job, String model) {
         var writer = new ProxyMessages();
         writer.put((Local) job);
-        return new Frame.DoorMessage(writer.out.putText(model).asBuffer());
+        writer.out.putText(model);
+        return new Frame.DoorMessage(
+                (job instanceof Local.Embed ? writer.out.putText(job.user()) : writer.out).asBuffer());
     }
 
     private ByteWriter begin(Kind kind) {
@@ -252,7 +254,10 @@ final class ProxyMessages {
             if (!(reader.message() instanceof Local.Job job)) {
                 throw new MalformedException("a door's first message is a job");
             }
-            return new Addressed(job, reader.in().remaining() == 0 ? "" : reader.shortText());
+            String model = reader.in().remaining() == 0 ? "" : reader.shortText();
+            return new Addressed(
+                    job instanceof Local.Embed && reader.in().remaining() > 0 ? job.by(reader.shortText()) : job,
+                    model);
         });
     }
 
@@ -273,7 +278,13 @@ final class ProxyMessages {
                 case GENERATE -> generation();
                 case EMBED ->
                     new Local.Embed(
-                            job, optional(this::text), list(this::prompt), optional(this::flag), number(), number());
+                            job,
+                            optional(this::text),
+                            list(this::prompt),
+                            optional(this::flag),
+                            number(),
+                            number(),
+                            "");
                 case FINISH -> new Local.FinishGeneration(job);
                 case ACCEPTED ->
                     new Local.GenerationAccepted(text(), tokenized(), list(() -> new Local.Warning(text(), text())));

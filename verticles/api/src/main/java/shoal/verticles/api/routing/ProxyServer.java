@@ -19,6 +19,8 @@ import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.people.Person;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
@@ -94,7 +96,8 @@ public final class ProxyServer {
     }
 
     /** Returns the client of a forwarded request, or null for a request that came here directly. */
-    @Nullable String user(HttpServerRequest request) {
+    @Nullable
+    String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;
@@ -156,10 +159,13 @@ public final class ProxyServer {
                 && ask.user().chars().allMatch(c -> c > ' ' && c < 127);
     }
 
-    /** The fair queue counts a member as one user, whichever client it names. */
+    /** A member that may not coordinate is one user, whichever address it names. Its people are apart, but only by its word. */
     private String user(PeerConnection peer, String named) {
-        return peer.isCoordinatorOf(profile.cluster().name())
-                ? named
+        if (peer.isCoordinatorOf(profile.cluster().name())) {
+            return named;
+        }
+        return Users.isPerson(named) && Person.idOf(named).isPresent()
+                ? Users.behind(peer.id().toHex(), Users.who(named))
                 : peer.id().toShortHex();
     }
 
@@ -210,17 +216,12 @@ public final class ProxyServer {
 
         private void start(@Nullable CommandBus coordinator, Local.Job job) {
             if (!gone) {
-                attempt = own.start(
-                        coordinator,
-                        job instanceof Local.StartGeneration text
-                                ? text.by(user(stream.peer(), text.client().user()))
-                                : job,
-                        news -> {
-                            stream.send(ProxyMessages.write(news));
-                            if (OwnCoordinator.isLast(news)) {
-                                stream.end();
-                            }
-                        });
+                attempt = own.start(coordinator, job.by(user(stream.peer(), job.user())), news -> {
+                    stream.send(ProxyMessages.write(news));
+                    if (OwnCoordinator.isLast(news)) {
+                        stream.end();
+                    }
+                });
             }
         }
     }

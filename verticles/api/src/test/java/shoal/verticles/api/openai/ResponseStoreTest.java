@@ -9,7 +9,7 @@ import shoal.verticles.api.http.ApiException;
 final class ResponseStoreTest {
     @Test
     void theLeastRecentlyUsedEntryMakesRoom() {
-        var store = new ResponseStore(4);
+        var store = new ResponseStore(4).of("");
         store.put("a", "[]");
         store.put("b", "{}");
         store.get("a", "gone");

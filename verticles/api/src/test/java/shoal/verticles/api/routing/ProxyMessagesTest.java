@@ -57,7 +57,7 @@ class ProxyMessagesTest {
                         Map.of("type", "object"))),
                 job(new Local.Prompt.Journalled(
                         new Frame.JournalBegun("a", "{}", "", List.of(1), 3, Sampling.GREEDY, List.of(), true))),
-                new Local.Embed("id", "query", List.of(new Local.Prompt.Text("text")), true, 5, 2),
+                new Local.Embed("id", "query", List.of(new Local.Prompt.Text("text")), true, 5, 2, ""),
                 new Local.FinishGeneration("id"),
                 new Local.PromptTooLong(600, 512),
                 new Local.BadRequest("no"),
@@ -96,5 +96,11 @@ class ProxyMessagesTest {
         var chat = new Local.Prompt.Chat(
                 List.of(Map.of("image", "A".repeat(32 << 20))), null, Map.of(), ToolChoice.AUTO, null);
         assertTrue(job(chat).equals(ProxyMessages.read(ProxyMessages.write(job(chat)), "id")));
+    }
+
+    @Test
+    void anEmbeddingKeepsItsUser() {
+        var job = new Local.Embed("id", null, List.of(new Local.Prompt.Text("text")), true, 5, 2, "ann");
+        assertEquals(new ProxyMessages.Addressed(job, "m"), ProxyMessages.readJob(ProxyMessages.write(job, "m"), "id"));
     }
 }

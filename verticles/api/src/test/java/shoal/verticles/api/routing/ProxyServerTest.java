@@ -20,12 +20,14 @@ import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.SameOrigin;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
@@ -74,10 +76,13 @@ class ProxyServerTest {
     @ParameterizedTest
     @EnumSource(names = {"ASK", "COMPUTE", "COORDINATE"})
     void theRequestOfAMemberThatMayNotCoordinateIsMarked(Right right) {
+        Promise<String> user = Promise.promise();
+        String person = Users.PERSON + "0123456789abcdef";
         Promise<Boolean> marked = Promise.promise();
         HttpServer http = await(vertx.createHttpServer()
                 .requestHandler(request -> {
                     marked.complete(ProxyServer.asksOnly(request));
+                    user.complete(request.getHeader(SameOrigin.FORWARDED).split(" ", 2)[1]);
                     request.response().end();
                 })
                 .listen(0, "127.0.0.1"));
@@ -91,15 +96,17 @@ class ProxyServerTest {
                         "has",
                         true,
                         "isCoordinatorOf",
-                        false,
+                        right == Right.COORDINATE,
                         "id",
                         new NodeId(Hash256.ZERO),
                         "cluster",
                         new ProfileReader().read().cluster().name()));
-        var ask = new Frame.DoorAsk("GET", "/v1/", "", "127.0.0.1", ByteBuffer.allocate(0));
+        var ask = new Frame.DoorAsk("GET", "/v1/", "", person, ByteBuffer.allocate(0));
         FrameStream stream = answering(FrameStream.class, Map.of("peer", member, "onFrame", ask, "isFull", false));
         serve(answering(Peers.class, Map.of("onStream", stream)), http);
         assertEquals(right != Right.COORDINATE, await(marked.future()));
+        assertEquals(right == Right.COORDINATE, Users.mayRead(await(user.future()), person));
+        assertEquals(person, Users.who(await(user.future())));
     }
 
     @Test

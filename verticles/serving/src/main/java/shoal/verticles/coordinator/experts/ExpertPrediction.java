@@ -36,6 +36,7 @@ import shoal.codec.expert.PromptWords;
 import shoal.codec.expert.RequestUsage;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -140,7 +141,11 @@ public final class ExpertPrediction {
             List<Integer> prompt = request.prompt();
             List<Integer> last = prompt.subList(Math.max(0, prompt.size() - LAST_TOKENS), prompt.size());
             Tokenizer tokenizer = driver.knownModel().tokenizer();
-            running.put(request.id(), new Running(session, read(() -> text(last, tokenizer))));
+            Future<Reading> reading = read(() -> text(last, tokenizer));
+            // What it learns is common to all, and tells of the words of prompts.
+            if (!Users.isPerson(request.user())) {
+                running.put(request.id(), new Running(session, reading));
+            }
         } else if (event instanceof RequestEvent.End && running.remove(request.id()) instanceof Running ended) {
             paging.collect(ended.session(), uses -> ended.reading().compose(read -> onWorker(() -> learn(read, uses))));
         }

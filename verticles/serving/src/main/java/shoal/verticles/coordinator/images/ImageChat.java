@@ -28,7 +28,8 @@ public final class ImageChat {
 
     private final Model model;
     private final @Nullable ProjectorConfig projector;
-    private final Map<Picture, String> damaged;
+    private final Map<SentPicture, String> damaged;
+    private final String scope;
     private final int maxTokens;
     private final ImageAddresses addresses;
     private final PictureMarks marks = new PictureMarks();
@@ -47,7 +48,9 @@ public final class ImageChat {
             Model model,
             @Nullable ProjectorConfig projector,
             Profile profile,
-            Map<Picture, String> damaged) {
+            Map<SentPicture, String> damaged,
+            String scope) {
+        this.scope = scope;
         this.damaged = damaged;
         this.model = model;
         this.projector = projector;
@@ -95,7 +98,7 @@ public final class ImageChat {
             return Objects.requireNonNull(projector)
                     .resize(Objects.requireNonNull(files.get(image)).decode(), image.grid());
         } catch (MalformedException damage) {
-            damaged.put(image, String.valueOf(damage.getMessage()));
+            damaged.put(new SentPicture(scope, image), String.valueOf(damage.getMessage()));
             throw refusal(images.indexOf(image), damage);
         }
     }
@@ -138,7 +141,7 @@ public final class ImageChat {
             }
             var file = new ImageFile(addresses.read(url));
             Picture image = file.seenBy(projector, maxTokens);
-            if (damaged.get(image) instanceof String damage) {
+            if (damaged.get(new SentPicture(scope, image)) instanceof String damage) {
                 throw new MalformedException(damage);
             }
             images.add(image);

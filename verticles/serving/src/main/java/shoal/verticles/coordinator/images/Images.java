@@ -17,11 +17,13 @@ import shoal.bridge.vision.PictureFeed;
 import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.driver.UserTurns;
 import shoal.verticles.peer.Peers;
 
 /** Brings the images of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
@@ -40,15 +42,19 @@ public final class Images {
     private final WorkerExecutor readers;
 
     /** Damage shows only when an image is decoded. Its client will send it again as history, where a note must stand for it. */
-    private final Map<Picture, String> damaged = Collections.synchronizedMap(new LinkedHashMap<>() {
+    private final Map<SentPicture, String> damaged = Collections.synchronizedMap(new LinkedHashMap<>() {
         @Override
-        protected boolean removeEldestEntry(Map.Entry<Picture, String> eldest) {
+        protected boolean removeEldestEntry(Map.Entry<SentPicture, String> eldest) {
             return size() > MAX_DAMAGED;
         }
     });
 
     /** It has one thread, because a decoded photo can take half a gigabyte. */
     private final WorkerExecutor decoder;
+
+    private final UserTurns reading = new UserTurns(READERS);
+    private final UserTurns decoding = new UserTurns(1);
+    private final UserTurns encoding = new UserTurns(1);
 
     /** The node encodes one image at a time. */
     private Future<?> lastEncoding = Future.succeededFuture();
@@ -73,28 +79,31 @@ public final class Images {
     }
 
     /** Tokenizes a conversation that {@link ImageChat#hasPictures}. A projector that was seeded after the start is found now. */
-    public Future<ImageChat> read(Model model, Local.Prompt chat) {
+    public Future<ImageChat> read(Model model, Local.Prompt chat, String user) {
         return (model.images().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
             ProjectorFinder.Found projector = finder.found();
-            return readers.executeBlocking(
-                    () -> new ImageChat(
-                            (Local.Prompt.Chat) chat,
-                            model,
-                            projector == null ? null : projector.config(),
-                            profile,
-                            damaged),
-                    false);
+            return reading.run(
+                    user,
+                    () -> readers.executeBlocking(
+                            () -> new ImageChat(
+                                    (Local.Prompt.Chat) chat,
+                                    model,
+                                    projector == null ? null : projector.config(),
+                                    profile,
+                                    damaged,
+                                    Users.scope(user)),
+                            false));
         });
     }
 
     /** Starts on the images whose vectors are not here; null if there is no room for them now. */
-    public @Nullable Held hold(ImageChat chat) {
+    public @Nullable Held hold(ImageChat chat, String user) {
         ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
         ProjectorConfig config = projector.config();
         PicturePrompt prompt = chat.prompt();
         long pixelBytes = (long) Pixels.CHANNELS * config.tokenSide() * config.tokenSide();
-        Map<Picture, VectorCache.Entry> entries =
-                cache.hold(prompt.pictures(), (long) Float.BYTES * config.vectorWidth() + pixelBytes);
+        Map<Picture, VectorCache.Entry> entries = cache.hold(
+                Users.scope(user), prompt.pictures(), (long) Float.BYTES * config.vectorWidth() + pixelBytes);
         if (entries == null) {
             return null;
         }
@@ -102,8 +111,8 @@ public final class Images {
         var vectors = new HashMap<Picture, Future<float[]>>();
         entries.forEach((image, entry) -> {
             if (entry.decoded == null) {
-                entry.decoded = decoder.executeBlocking(() -> chat.pixels(image), false)
-                        .onSuccess(pixels -> encode(projector, image, pixels, entry))
+                entry.decoded = decoding.run(user, () -> decoder.executeBlocking(() -> chat.pixels(image), false))
+                        .onSuccess(pixels -> encoding.run(user, () -> encode(projector, image, pixels, entry)))
                         .onFailure(entry.vectors::fail)
                         .mapEmpty();
             }
@@ -120,12 +129,13 @@ public final class Images {
                 () -> entries.values().forEach(VectorCache.Entry::release));
     }
 
-    private void encode(ProjectorFinder.Found projector, Picture image, Pixels pixels, VectorCache.Entry entry) {
+    private Future<?> encode(ProjectorFinder.Found projector, Picture image, Pixels pixels, VectorCache.Entry entry) {
         var frame = new Frame.EncodePicture(
                 projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
         int values = image.grid().tokens() * projector.config().vectorWidth();
         lastEncoding = lastEncoding
                 .transform(_ -> new RemoteEncoding(endpoint, driver, frame, values).run(vertx, entry::isHeld))
                 .onComplete(entry.vectors);
+        return lastEncoding;
     }
 }

@@ -17,14 +17,15 @@ import shoal.codec.command.CommandException;
  */
 final class VectorCache {
     private final long budgetBytes;
-    private final LinkedHashMap<Picture, Entry> entries = new LinkedHashMap<>(16, 0.75f, true);
+    private final LinkedHashMap<SentPicture, Entry> entries = new LinkedHashMap<>(16, 0.75f, true);
 
     static final class Entry {
         private final long bytes;
         private int holders;
 
         /** Completes when the image is decoded; null before decoding has begun. */
-        @Nullable Future<Void> decoded;
+        @Nullable
+        Future<Void> decoded;
 
         final Promise<float[]> vectors = Promise.promise();
 
@@ -51,11 +52,14 @@ final class VectorCache {
      * @return null if running requests leave no room
      * @throws CommandException if they could never fit
      */
-    @Nullable Map<Picture, Entry> hold(Collection<Picture> images, long bytesPerToken) {
+    @Nullable
+    Map<Picture, Entry> hold(String scope, Collection<Picture> images, long bytesPerToken) {
         entries.values().removeIf(entry -> entry.vectors.future().failed());
         var wanted = new LinkedHashMap<Picture, Entry>();
         images.forEach(image -> wanted.put(
-                image, entries.getOrDefault(image, new Entry(image.grid().tokens() * bytesPerToken))));
+                image,
+                entries.getOrDefault(
+                        new SentPicture(scope, image), new Entry(image.grid().tokens() * bytesPerToken))));
         long own = bytes(wanted.values().stream());
         if (own > budgetBytes) {
             throw new CommandException("the pictures need " + (own >> 20) + " MiB at the coordinator, which has "
@@ -69,7 +73,7 @@ final class VectorCache {
             return null;
         }
         wanted.values().forEach(entry -> entry.holders++);
-        entries.putAll(wanted);
+        wanted.forEach((image, entry) -> entries.put(new SentPicture(scope, image), entry));
         long excess = bytes(entries.values().stream()) - budgetBytes;
         for (Iterator<Entry> oldest = entries.values().iterator(); excess > 0; ) {
             Entry entry = oldest.next();

@@ -6,7 +6,6 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.generate.ModelDrafter;
@@ -23,6 +22,7 @@ import shoal.codec.command.CommandException;
 import shoal.codec.draft.DraftPolicy;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.EngineEffect;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.config.Profile;
 
@@ -37,7 +37,10 @@ public final class DraftModel implements AutoCloseable {
     private final long memoryBytes;
 
     /** By session, the one used longest ago first. */
-    private final LinkedHashMap<Long, ModelDrafter> drafters = new LinkedHashMap<>();
+    private final LinkedHashMap<Long, Context> drafters = new LinkedHashMap<>();
+
+    /** What it has read makes drafts come sooner, so it serves one scope. */
+    private record Context(String scope, ModelDrafter drafter) {}
 
     private DraftModel(
             ModelFile file, Kernels kernels, LocalGenerator generator, Tokenizer vocabulary, long memoryBytes) {
@@ -97,27 +100,41 @@ public final class DraftModel implements AutoCloseable {
         }
     }
 
-    ModelDrafter drafterOf(Scheduler.Effect.Guess wish, Set<Long> running) {
-        ModelDrafter drafter = drafters.remove(wish.session());
-        if (drafter == null) {
+    ModelDrafter drafterOf(EngineEffect.Draft question) {
+        Scheduler.Effect.Guess wish = question.wish();
+        Context context = drafters.remove(wish.session());
+        if (context == null) {
             int[] text = wish.tokens().stream().mapToInt(Integer::intValue).toArray();
             // A conversation's next turn takes over the context that has read most of it.
-            drafter = drafters.entrySet().stream()
-                    .filter(each -> !running.contains(each.getKey()))
-                    .max(Comparator.comparingInt(each -> each.getValue().hasRead(text)))
+            context = drafters.entrySet().stream()
+                    .filter(each -> !question.running().contains(each.getKey())
+                            && each.getValue().scope().equals(question.scope()))
+                    .max(Comparator.comparingInt(
+                            each -> each.getValue().drafter().hasRead(text)))
                     .map(each -> drafters.remove(each.getKey()))
-                    .orElseGet(() -> drafters.size() < Scheduler.MOST_GUESSED_SEQUENCES
-                            ? new ModelDrafter(generator, vocabulary, wish.sampling())
-                            : drafters.pollFirstEntry().getValue());
-            drafter.sampleLike(wish.sampling());
+                    .orElseGet(() -> open(question));
+            context.drafter().sampleLike(wish.sampling());
         }
-        drafters.put(wish.session(), drafter);
-        return drafter;
+        drafters.put(wish.session(), context);
+        return context.drafter();
+    }
+
+    private Context open(EngineEffect.Draft question) {
+        if (drafters.size() >= Scheduler.MOST_GUESSED_SEQUENCES) {
+            long unused = drafters.keySet().stream()
+                    .filter(session -> !question.running().contains(session))
+                    .findFirst()
+                    .orElse(drafters.firstEntry().getKey());
+            drafters.remove(unused).drafter().close();
+        }
+        return new Context(
+                question.scope(),
+                new ModelDrafter(generator, vocabulary, question.wish().sampling()));
     }
 
     @Override
     public void close() {
-        drafters.values().forEach(ModelDrafter::close);
+        drafters.values().forEach(each -> each.drafter().close());
         generator.close();
         kernels.close();
         file.close();

@@ -77,7 +77,7 @@ public final class DraftThread implements AutoCloseable {
                 bySession.keySet().retainAll(question.running());
                 drafts = bySession
                         .computeIfAbsent(wish.session(), _ -> new DraftAnswers(wish.sampling(), vocabulary))
-                        .after(history, wish.sure(), asked == null ? null : asked.drafterOf(wish, question.running()));
+                        .after(history, wish.sure(), asked == null ? null : asked.drafterOf(question));
             } catch (RuntimeException failure) {
                 if (!warned) {
                     LOG.warn("drafting has failed, and the text stays the same: {}", failure.getMessage());

@@ -32,12 +32,17 @@ public final class DiskPrefixes {
         this.barred = barred;
     }
 
-    /** It never fails. */
+    /** It never fails. A person gets what their own requests have left, or else a prefix that was made for all. */
     public Future<EngineInput> restore(EngineEffect.RestorePrefix wish) {
         EngineEffect.Prefix prefix = wish.prefix();
         PipelinePrefixes stages = stagesOf(prefix);
-        return subject(prefix)
-                .compose(subject -> stages.restore(subject, prefix.session(), wish.least(), wish.leastLent()))
+        return subject(prefix, prefix.scope())
+                .compose(own -> stages.restore(own, false, prefix.session(), wish.least(), wish.leastLent()))
+                .compose(found -> found > 0 || prefix.scope().isEmpty()
+                        ? Future.succeededFuture(found)
+                        : subject(prefix, "")
+                                .compose(common ->
+                                        stages.restore(common, true, prefix.session(), wish.least(), wish.leastLent())))
                 .onFailure(failure -> LOG.info("a kept prefix is not used: {}", failure.getMessage()))
                 .otherwise(-1)
                 .map(positions -> new EngineInput.Restored(prefix.engine(), prefix.session(), positions));
@@ -45,7 +50,7 @@ public final class DiskPrefixes {
 
     public void keep(EngineEffect.Prefix prefix) {
         PipelinePrefixes stages = stagesOf(prefix);
-        subject(prefix).onSuccess(subject -> stages.keep(subject, prefix.session()));
+        subject(prefix, prefix.scope()).onSuccess(subject -> stages.keep(subject, prefix.session()));
     }
 
     public void purge() {
@@ -59,7 +64,7 @@ public final class DiskPrefixes {
         return last;
     }
 
-    private Future<PrefixMessage.Subject> subject(EngineEffect.Prefix prefix) {
+    private Future<PrefixMessage.Subject> subject(EngineEffect.Prefix prefix, String scope) {
         Hash256 model = driver.knownModel().manifest().modelRoot();
         return peers.vertx()
                 .executeBlocking(
@@ -68,7 +73,7 @@ public final class DiskPrefixes {
                                     .mapToInt(Integer::intValue)
                                     .toArray();
                             return new PrefixMessage.Subject(
-                                    model, prefix.order(), PageHashes.of(tokens, tokens.length - 1));
+                                    model, prefix.order(), PageHashes.of(tokens, tokens.length - 1, scope));
                         },
                         false);
     }

@@ -60,12 +60,13 @@ final class PipelinePrefixes {
     /**
      * Has all stages open a session with the longest kept beginning of a prompt. After a failure some of them may have it.
      *
+     * @param onlyMade whether what other requests have left must not be found
      * @param least a shorter beginning is of no use
      * @param leastLent files travel only for so many tokens more than the stages' own disks have
      * @return its length, or 0 if nothing was done
      */
-    Future<Integer> restore(PrefixMessage.Subject subject, long session, int least, int leastLent) {
-        return find(subject).compose(answers -> {
+    Future<Integer> restore(PrefixMessage.Subject subject, boolean onlyMade, long session, int least, int leastLent) {
+        return (onlyMade ? findMade(subject) : find(subject)).compose(answers -> {
             var layers =
                     new LayerRange(0, pipeline.hops().getLast().shard().layers().last());
             List<PrefixChoice.Source<NodeId>> own = ownLayers(answers);
@@ -110,6 +111,32 @@ final class PipelinePrefixes {
 
     /** The answers of the nodes with the stages' cache type; none unless all stages have answered with the same. */
     private Future<List<Answer>> find(PrefixMessage.Subject subject) {
+        return askAll(new PrefixMessage.Find(subject)).map(answers -> {
+            cache = cacheOf(answers);
+            return with(cache, answers);
+        });
+    }
+
+    /** A stage that is too old for this question can still keep prefixes. */
+    private Future<List<Answer>> findMade(PrefixMessage.Subject subject) {
+        return askAll(new PrefixMessage.FindMade(subject)).map(answers -> with(cacheOf(answers), answers));
+    }
+
+    private static List<Answer> with(@Nullable String cache, List<Answer> answers) {
+        return answers.stream()
+                .filter(answer -> answer.found().cache().equals(cache))
+                .toList();
+    }
+
+    private @Nullable String cacheOf(List<Answer> answers) {
+        List<String> types = answers.stream()
+                .filter(answer -> pipeline.runsOn(answer.node()))
+                .map(answer -> answer.found().cache())
+                .toList();
+        return types.size() == pipeline.nodes().size() && Set.copyOf(types).size() == 1 ? types.getFirst() : null;
+    }
+
+    private Future<List<Answer>> askAll(PrefixMessage question) {
         var answers = new ArrayList<Answer>();
         return peers.connectedAndOwn()
                 .compose(connected -> Future.join(connected.stream()
@@ -118,24 +145,12 @@ final class PipelinePrefixes {
                         .limit(MOST_ASKED)
                         .map(node -> ask(
                                         node.id(),
-                                        new PrefixMessage.Find(subject),
+                                        question,
                                         PrefixMessage.Found.class,
                                         pipeline.runsOn(node.id()) ? STAGE_FINDS : OTHER_FINDS)
                                 .map(found -> answers.add(new Answer(node.id(), found))))
                         .toList()))
-                .transform(_ -> {
-                    List<String> types = answers.stream()
-                            .filter(answer -> pipeline.runsOn(answer.node()))
-                            .map(answer -> answer.found().cache())
-                            .toList();
-                    cache = types.size() == pipeline.nodes().size()
-                                    && Set.copyOf(types).size() == 1
-                            ? types.getFirst()
-                            : null;
-                    return Future.succeededFuture(answers.stream()
-                            .filter(answer -> answer.found().cache().equals(cache))
-                            .toList());
-                });
+                .transform(_ -> Future.succeededFuture(answers));
     }
 
     private boolean mayBeAsked(PeerConnection node) {

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +18,7 @@ import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
@@ -32,6 +34,7 @@ import shoal.verticles.coordinator.images.Images;
 import shoal.verticles.coordinator.model.Embedder;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.driver.UserTurns;
 
 /** Takes the jobs of the HTTP APIs: it turns conversations, images and texts to embed into requests of tokens. One event loop. */
 public final class Requests {
@@ -47,6 +50,8 @@ public final class Requests {
 
     /** By the ids of their jobs. */
     private final Map<String, Running> running = new HashMap<>();
+
+    private final UserTurns tokenizing = new UserTurns(1);
 
     /** @param response null for an embedding */
     private record Running(long request, @Nullable ResponseStream response) {}
@@ -80,7 +85,7 @@ public final class Requests {
         bus.answerLocally(Addresses.EMBED, this::embed);
         bus.answerLocally(Addresses.TOKENIZE, this::tokenize);
         bus.answerLocally(Addresses.JOURNAL, wish -> {
-            Journal.Answer answer = inJournal(wish.answer());
+            Journal.Answer answer = inJournal(wish.answer(), wish.user());
             return Future.succeededFuture(new Local.InJournal(answer == null ? null : answer.begun()));
         });
         bus.listen(Addresses.FINISH_GENERATION, wish -> {
@@ -114,16 +119,17 @@ public final class Requests {
         Model model = driver.serving();
         Local.Prompt prompt = withPreset(wish.prompt(), preset);
         return ImageChat.hasImages(prompt)
-                ? pictures.read(model, prompt)
+                ? pictures.read(model, prompt, wish.user())
                         .map(chat -> model.tokenized(chat.prompt().tokens()))
-                : vertx.executeBlocking(
+                : onWorker(
+                        wish.user(),
                         () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
     }
 
     private Future<Local.Admission> admit(Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock) {
         Model model = driver.serving();
         return ImageChat.hasImages(job.prompt())
-                ? pictures.read(model, job.prompt()).compose(chat -> admit(job, warnings, clock, chat))
+                ? pictures.read(model, job.prompt(), job.user()).compose(chat -> admit(job, warnings, clock, chat))
                 : admit(job, warnings, clock, null);
     }
 
@@ -134,13 +140,13 @@ public final class Requests {
         int context = job.resumed() != null || job.prompt() instanceof Local.Prompt.Journalled
                 ? model.contextLength(profile.compute().contextLength())
                 : driver.contextLength(profile);
-        return vertx.executeBlocking(() -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
+        return onWorker(job.user(), () -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
             List<Integer> prompt = prepared.prompt();
             Local.Truncation truncation = job.truncation();
             if (truncation != null
                     && !prepared.isResumed(job)
                     && prompt.size() > Math.min(context - 1, truncation.maxTokens())) {
-                return vertx.executeBlocking(() -> TruncatedPrompt.of(job, truncation, prompt, chat, model, context))
+                return onWorker(job.user(), () -> TruncatedPrompt.of(job, truncation, prompt, chat, model, context))
                         .compose(rest -> admit(
                                 job.asking(rest.prompt(), job.maxTokens(), job.stop(), null),
                                 List.of(rest.warning()),
@@ -159,6 +165,10 @@ public final class Requests {
                     context - prompt.size(), job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
             return submit(job, prepared, maxTokens, chat, clock, accepted);
         });
+    }
+
+    private <T> Future<T> onWorker(String user, Callable<T> work) {
+        return tokenizing.run(user, () -> vertx.executeBlocking(work));
     }
 
     private List<Local.Warning> shortContext() {
@@ -186,7 +196,7 @@ public final class Requests {
         response.skip(progress);
         if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)
                 && progress.tokens().isEmpty()) {
-            Journal.Answer answer = inJournal(begun.id());
+            Journal.Answer answer = inJournal(begun.id(), job.user());
             if (answer == null) {
                 return Future.succeededFuture(
                         new Local.GenerationNews.Broken(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
@@ -203,7 +213,7 @@ public final class Requests {
             }
         }
         List<PictureSpan> images = chat == null ? List.of() : chat.prompt().spans();
-        Images.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat);
+        Images.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat, job.user());
         if (held == null && !images.isEmpty()) {
             return Future.succeededFuture(new Local.GenerationNews.Broken(
                     ErrorCode.BUSY, "other requests' pictures fill the coordinator's memory. Ask again later"));
@@ -237,9 +247,10 @@ public final class Requests {
         return held.decoded().compose(_ -> admission);
     }
 
-    private Journal.@Nullable Answer inJournal(String id) {
+    private Journal.@Nullable Answer inJournal(String id, String user) {
         Coordinator state = driver.state();
-        return state == null ? null : state.resumable(id);
+        Journal.Answer answer = state == null ? null : state.resumable(id);
+        return answer != null && Users.mayRead(user, answer.begun().user()) ? answer : null;
     }
 
     private Future<Local.EmbedOutcome> embed(Local.Embed job) {
@@ -256,7 +267,7 @@ public final class Requests {
         int limit = driver.contextLength(profile);
         long id = EngineDriver.newId();
         running.put(job.id(), new Running(id, null));
-        return vertx.executeBlocking(() -> embedder.tokens(job, model, limit))
+        return onWorker(job.user(), () -> embedder.tokens(job, model, limit))
                 .compose(texts -> {
                     Promise<Local.EmbedOutcome> outcome = Promise.promise();
                     if (texts.getLast().length > limit) {
@@ -265,7 +276,7 @@ public final class Requests {
                         outcome.complete(
                                 new Local.GenerationNews.Broken(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
                     } else {
-                        engine.submit(Request.embedding(id, texts), null, event -> {
+                        engine.submit(Request.embedding(id, job.user(), texts), null, event -> {
                             if (event instanceof RequestEvent.Embedded(List<float[]> vectors)) {
                                 outcome.complete(new Local.Embedded(
                                         vectors,

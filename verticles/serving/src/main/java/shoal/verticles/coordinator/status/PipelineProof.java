@@ -62,7 +62,7 @@ public final class PipelineProof {
         return countTwice
                 .get()
                 .compose(_ -> toAll(nodes, new Command.Trace(TRACE_SECONDS), Result.Receipts.class))
-                .compose(_ -> generate(prompt, wish.tokens()))
+                .compose(_ -> generate(prompt, wish))
                 .compose(done -> countTwice.get().map(done))
                 .compose(done -> toAll(nodes, new Command.Trace(0), Result.Receipts.class)
                         .compose(receipts -> toAll(nodes, new Command.GetCapabilities(), Result.Capabilities.class)
@@ -79,14 +79,14 @@ public final class PipelineProof {
     /** A generation that is over. @param trouble why it broke, else empty */
     private record Done(long session, List<Integer> tokens, String trouble) {}
 
-    private Future<Done> generate(List<Integer> prompt, int maxTokens) {
+    private Future<Done> generate(List<Integer> prompt, Local.AskProof wish) {
         Promise<String> over = Promise.promise();
         var tokens = new ArrayList<Integer>();
         long id = EngineDriver.newId();
         // It has no drafts, since the stages' notes must match the answer token for token.
         engine.submit(
                 Request.generation(
-                        id, "verify", Request.Audience.INTERNAL, Set.of(), prompt, maxTokens, Sampling.GREEDY),
+                        id, wish.user(), Request.Audience.INTERNAL, Set.of(), prompt, wish.tokens(), Sampling.GREEDY),
                 null,
                 event -> {
                     if (event instanceof RequestEvent.Token next) {
