@@ -642,6 +642,7 @@ class HouseTest {
         may("verticles.api.embeddings", "bridge.model", "codec.wire");
         may("verticles.api", "verticles.api.embeddings");
         may("verticles.pdf");
+        List.of("verticles.api", "verticles.api.openai").forEach(user -> may(user, "codec.serving"));
         may("verticles.forecast", "codec.base", "codec.expert", "codec.gguf", "codec.pipeline", "verticles.hub");
         may("verticles.forecast", "bridge.generate", "bridge.model", "bridge.model.arch");
         List.of("verticles.api", "verticles.cli.machine", "verticles.cli.model", "verticles.cli.swarm")
