@@ -494,6 +494,13 @@ class HouseTest {
             }
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
+        may("verticles.api.entrance", "codec.base", "codec.member", "codec.residency", "codec.wire");
+        may("verticles.api.entrance", "verticles.api.http", "verticles.bus", "verticles.config", "verticles.identity");
+        may("verticles.api.entrance", "verticles.lan", "verticles.membership", "verticles.peer");
+        may("verticles.api", "verticles.api.entrance", "verticles.identity");
+        may("verticles.launcher", "verticles.api.entrance");
+        may("verticles.identity", "verticles.disk");
+        may("verticles.tracker", "verticles.identity");
         may("verticles.config", "codec.metainfo");
         may("codec.bittorrent", "codec.base", "codec.metainfo", "codec.swarm");
         may("verticles.torrent.spi", "codec.base", "codec.metainfo");
@@ -865,11 +872,13 @@ class HouseTest {
                 alone(
                         "Netty",
                         under("io.netty").and(under("io.netty.buffer").negate()),
+                        "verticles.lan",
                         "verticles.quic",
                         "verticles.torrent.tcp"),
                 alone(
                         "Netty's buffers",
                         under("io.netty.buffer"),
+                        "verticles.lan",
                         "verticles.quic",
                         "verticles.peer",
                         "verticles.torrent.tcp"),

@@ -56,7 +56,9 @@ public enum Feature {
     /** The sender follows the acts of a swarm's administrators. */
     ADMINISTRATORS(null),
     /** The sender serves the swarm's people, and exchanges their lists on {@link StreamKind#MEMBERS}. */
-    PEOPLE(null);
+    PEOPLE(null),
+    /** The sender takes the order {@code entrance}: where members serve the page, and their certificates. */
+    ENTRANCE(null);
 
     private final @Nullable StreamKind stream;
 

@@ -11,12 +11,15 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
+import shoal.verticles.api.entrance.Entrance;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.Access;
 import shoal.verticles.api.http.ApiMetrics;
@@ -45,6 +48,7 @@ import shoal.verticles.api.routing.ProxyClient;
 import shoal.verticles.api.routing.ProxyServer;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
+import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.trace.Tracer;
@@ -60,6 +64,7 @@ public final class ApiVerticle extends VerticleBase {
     private final @Nullable String key;
     private final Duration keepAlive;
     private PeerRoute peerRoute;
+    private Entrance entrance;
     private Supplier<Profile> coordinating;
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
@@ -81,7 +86,8 @@ public final class ApiVerticle extends VerticleBase {
         this.settings = profile.api();
         this.key = key;
         this.keepAlive = keepAlive;
-        peerRoute = new PeerRoute(bus, profile, null);
+        peerRoute = new PeerRoute(bus, profile, null, () -> 0);
+        entrance = new Entrance(endpoint, bus, profile, new ServerKeys(settings), null);
         coordinating = () -> profile;
     }
 
@@ -89,10 +95,11 @@ public final class ApiVerticle extends VerticleBase {
      * Call it before the verticle is deployed.
      *
      * @param tracker of this process, which the page is told of
+     * @param tlsPort of that tracker at present, or 0
      * @param ofCoordinators the profile of the machine's coordinators at present
      */
-    public ApiVerticle inMachine(@Nullable URI tracker, Supplier<Profile> ofCoordinators) {
-        peerRoute = new PeerRoute(bus, profile, tracker);
+    public ApiVerticle inMachine(@Nullable URI tracker, IntSupplier tlsPort, Supplier<Profile> ofCoordinators) {
+        peerRoute = new PeerRoute(bus, profile, tracker, tlsPort);
         coordinating = ofCoordinators;
         return this;
     }
@@ -115,6 +122,12 @@ public final class ApiVerticle extends VerticleBase {
         return this;
     }
 
+    /** Call it before the verticle is deployed. @param machine null in a role's process */
+    public ApiVerticle reachedWith(ServerKeys keys, Entrance.@Nullable Machine machine) {
+        entrance = new Entrance(endpoint, bus, profile, keys, machine);
+        return this;
+    }
+
     @Override
     public Future<?> start() {
         var metrics = new ApiMetrics();
@@ -122,9 +135,10 @@ public final class ApiVerticle extends VerticleBase {
         var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, metrics)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
+        Router router = routes(inner, own, metrics);
         return vertx.createHttpServer(
                         new HttpServerOptions().setHost(settings.host()).setPort(settings.port()))
-                .requestHandler(routes(inner, own, metrics))
+                .requestHandler(router)
                 .listen()
                 .onSuccess(server -> {
                     port = server.actualPort();
@@ -133,13 +147,14 @@ public final class ApiVerticle extends VerticleBase {
                 })
                 .recover(failure -> Future.failedFuture(new IllegalStateException("TCP " + settings.host() + ":"
                         + settings.port() + " cannot be used for HTTP: " + failure.getMessage()
-                        + ". Choose another with --set api.port=N, 0 for any free one.")));
+                        + ". Choose another with --set api.port=N, 0 for any free one.")))
+                .compose(server -> entrance.start(router, server.actualPort()));
     }
 
     @Override
     public Future<?> stop() {
         stopListening.run();
-        return Future.succeededFuture();
+        return entrance.stop();
     }
 
     /** Where clients reach it, as OpenAI's clients want it. */
@@ -154,7 +169,7 @@ public final class ApiVerticle extends VerticleBase {
     }
 
     private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
-        var access = new Access(settings);
+        var access = new Access(settings, entrance);
         var keys = new Keys(access, key, people);
         if (people != null) {
             stopListening = people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
@@ -178,7 +193,10 @@ public final class ApiVerticle extends VerticleBase {
         rights.guard(router);
         int guards = router.getRoutes().size();
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
-        new PageFiles(peerRoute::sources).mount(router);
+        new PageFiles(() -> Stream.concat(peerRoute.sources().stream(), entrance.sources().stream())
+                        .toList())
+                .mount(router);
+        entrance.mount(router);
         new PeopleRoutes(bus, bodies, keys, people).mount(router);
         var traced = new HashSet<String>();
         if (tracer.isOn()) {

@@ -14,6 +14,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
 
 /** Decides where the event bus listens, and which addresses this process tells others. docs/operate/NETWORK.md has the rules. */
 public final class OwnAddresses {
@@ -125,6 +126,11 @@ public final class OwnAddresses {
         return profile.quic().isAnyAddress()
                 ? text(mainAddress())
                 : profile.quic().host();
+    }
+
+    /** The same whatever QUIC listens on; loopback without a network. */
+    public static String ofMachine() throws IOException {
+        return new OwnAddresses(new ProfileReader().set("quic.host=0.0.0.0").read()).local();
     }
 
     private boolean isElsewhere(Frame.Welcome bootstrap) throws IOException {

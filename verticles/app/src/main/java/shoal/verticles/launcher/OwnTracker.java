@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
@@ -21,7 +22,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
-import shoal.verticles.config.ProfileReader;
+import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.store.KnownTorrents;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -32,26 +33,28 @@ import shoal.verticles.tracker.TrackerVerticle;
  *
  * @param addresses its ws and its http address, as others are told them
  * @param forSeeder the same for the seeder in this process; they hold a secret
+ * @param securePort of wss at present, or 0
  */
-public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoopback) {
+public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoopback, IntSupplier securePort) {
     private static final Logger LOG = LoggerFactory.getLogger(OwnTracker.class);
 
     /** It blocks until the port is bound. */
     public static OwnTracker start(Vertx vertx, Profile profile) throws IOException {
+        return start(vertx, profile, new ServerKeys(profile.api()).follow(vertx).requireSound());
+    }
+
+    static OwnTracker start(Vertx vertx, Profile profile, ServerKeys keys) throws IOException {
         InetAddress bound = profile.tracker().address();
         List<Endpoint> advertised =
                 bound.isLoopbackAddress() ? List.of() : profile.quic().advertised();
-        var verticle = new TrackerVerticle(profile.tracker(), profile.torrentAddress(), resolve(advertised));
+        var verticle =
+                new TrackerVerticle(profile.tracker(), profile.torrentAddress(), resolve(advertised)).securedBy(keys);
         Blocking.await(vertx.deployVerticle(verticle));
         String name = !bound.isAnyLocalAddress()
                 ? profile.tracker().host()
-                : !advertised.isEmpty()
-                        ? advertised.getFirst().host()
-                        : new OwnAddresses(new ProfileReader()
-                                        .set("quic.host=0.0.0.0")
-                                        .read())
-                                .local();
-        return new OwnTracker(verticle.addresses(name), verticle.ownTrackers(), bound.isLoopbackAddress());
+                : !advertised.isEmpty() ? advertised.getFirst().host() : OwnAddresses.ofMachine();
+        return new OwnTracker(
+                verticle.addresses(name), verticle.ownTrackers(), bound.isLoopbackAddress(), verticle::securePort);
     }
 
     private static List<InetAddress> resolve(List<Endpoint> advertised) {
@@ -71,6 +74,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
     /** One line with the addresses, and which machines reach them. */
     public String describe() {
         return "tracker at " + addresses.getFirst() + " and " + addresses.getLast()
+                + (securePort.getAsInt() == 0 ? "" : ", with TLS on port " + securePort.getAsInt())
                 + (isLoopback ? " (this machine only; for others set tracker.host=0.0.0.0)" : "");
     }
 

@@ -39,6 +39,7 @@ import shoal.verticles.dht.SavedTable;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
+import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
@@ -381,8 +382,13 @@ public final class RoleProcess {
         if (parts.isMachine() && parts.isRendezvous()) {
             bus.answerLocally(Addresses.MODEL_LINK, this::linkOf);
         }
-        OwnTracker own =
-                parts.isRendezvous() && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
+        ServerKeys keys = new ServerKeys(profile.api()).follow(quic.vertx());
+        if (!parts.isMachine()) {
+            keys.requireSound(); // A machine starts all the same, and tells the trouble with its page.
+        }
+        OwnTracker own = parts.isRendezvous() && profile.tracker().enabled()
+                ? OwnTracker.start(quic.vertx(), profile, keys)
+                : null;
         tracker = own;
         var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, parts, table, own, tracer);
         var coordinating = new OwnCoordinators(now, tracer);
@@ -396,7 +402,7 @@ public final class RoleProcess {
             LOG.info("{}", own.describe());
             tellLinks(link -> LOG.info("[TORRENT] {}  {}", link.label(), link.toMagnet()));
         }
-        ApiVerticle server = verticles.api(coordinating);
+        ApiVerticle server = verticles.api(coordinating, keys);
         if (server != null) {
             now.deploy(server);
             api = server.baseUrl();

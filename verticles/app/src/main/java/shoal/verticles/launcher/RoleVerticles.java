@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import io.vertx.core.Deployable;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,6 +16,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
+import shoal.verticles.api.entrance.Entrance;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.command.CommandVerticle;
@@ -27,6 +29,7 @@ import shoal.verticles.group.GroupHost;
 import shoal.verticles.group.GroupVerticle;
 import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.holders.HoldersVerticle;
+import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.link.LinkVerticle;
@@ -160,7 +163,7 @@ record RoleVerticles(
 
     /** The HTTP server of a coordinator, or of a machine that may ask; it starts last. */
     @Nullable
-    ApiVerticle api(OwnCoordinators own) {
+    ApiVerticle api(OwnCoordinators own, ServerKeys keys) {
         return !parts.servesApi() || !profile.api().enabled()
                 ? null
                 : new ApiVerticle(quic, bus, profile, apiKey())
@@ -168,11 +171,22 @@ record RoleVerticles(
                         .serving(parts instanceof Parts.OfMachine(SwarmBook book) ? book.people() : null)
                         .inMachine(
                                 tracker == null ? null : tracker.addresses().getFirst(),
+                                tracker == null ? () -> 0 : tracker.securePort(),
                                 () -> own.all().stream()
                                         .findFirst()
                                         .map(Coordination::profile)
                                         .orElse(profile))
+                        .reachedWith(
+                                keys,
+                                parts instanceof Parts.OfMachine(SwarmBook book)
+                                        ? new Entrance.Machine(book, this::address)
+                                        : null)
                         .tracedBy(tracer);
+    }
+
+    private InetAddress address() throws IOException {
+        return InetAddress.getByName(
+                profile.quic().isLoopback() ? OwnAddresses.ofMachine() : new OwnAddresses(profile).local());
     }
 
     private CommandVerticle.Machine machine(BooleanSupplier inUse) {

@@ -1,6 +1,7 @@
 package shoal.verticles.swarm;
 
 import java.io.IOException;
+import java.net.URI;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -210,10 +211,24 @@ final class MachineProcess implements AutoCloseable {
         return process instanceof RoleProcess made && made.holdsLayers();
     }
 
-    /** The page's address, or null on a machine that may not ask. */
-    @Nullable String page() {
+    /** The page's address for this machine's programs, or null on a machine that may not ask. */
+    @Nullable
+    String page() {
         String api = started().api();
-        return api == null ? null : api.substring(0, api.lastIndexOf('/'));
+        return api == null
+                ? null
+                : "http://"
+                        + new Endpoint(shared.api().hostHere(), URI.create(api).getPort());
+    }
+
+    /** The same listener, after which the page moves to a new address. */
+    AddressWatch.Listener withPage(AddressWatch.Listener reach) {
+        return (own, isNew) -> {
+            if (isNew && page() != null) {
+                started().running().bus().ask(Addresses.ENTRANCE, false);
+            }
+            reach.look(own, isNew);
+        };
     }
 
     @Override

@@ -7,18 +7,19 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.ModelsVerticle;
+import tools.jackson.databind.JsonNode;
 
 /** What {@code shoal join} runs: a machine that coordinates for as long as the roster lets this machine take over. */
 public final class MemberMachine implements AutoCloseable {
@@ -34,16 +35,15 @@ public final class MemberMachine implements AutoCloseable {
         this.settings = settings;
         this.book = book;
         machine = new MachineProcess(settings, book);
-        addresses = new AddressWatch(settings, new MemberReach(settings, book, machine));
+        addresses = new AddressWatch(settings, machine.withPage(new MemberReach(settings, book, machine)));
     }
 
     /**
      * @param listener gets the bus before the machine can be given work
      * @param mirrored is told when the machine has the whole models, if it is to fetch them
-     * @return the page's address, or null on a machine that may not send requests
+     * @return as {@link SwarmView#pages}
      */
-    public @Nullable String start(Consumer<CommandBus> listener, Runnable mirrored)
-            throws IOException, InterruptedException {
+    public JsonNode start(Consumer<CommandBus> listener, Runnable mirrored) throws IOException, InterruptedException {
         requireFits();
         Profile shared = settings.profile();
         boolean reachable =
@@ -64,7 +64,7 @@ public final class MemberMachine implements AutoCloseable {
                 },
                 listener.andThen(bus -> bus.listen(Addresses.MIRRORED, _ -> mirrored.run())));
         RoleProcess.Running node = process.running();
-        String page = machine.page();
+        var view = new SwarmView(node, book, machine.page(), settings.software());
         node.deploy(new ModelsVerticle(
                 node.peers(),
                 node.bus(),
@@ -72,10 +72,9 @@ public final class MemberMachine implements AutoCloseable {
                 node.store(),
                 book,
                 StageHost.memoryBytes(node.profile().compute())));
-        node.deploy(
-                new OrderDesk(node, book, new SwarmView(node, book, page, settings.software()), departure, started));
+        node.deploy(new OrderDesk(node, book, view, departure, started));
         addresses.start();
-        return page;
+        return Blocking.await(view.pages());
     }
 
     /** As {@link RoleProcess#holdsLayers}. Any thread may ask. */

@@ -76,7 +76,7 @@ public final class OwnerMachine implements AutoCloseable {
             boolean mapsPort)
             throws IOException, InterruptedException {
         reach = new OwnerReach(settings, book, machine, mapsPort);
-        var watch = new AddressWatch(settings, reach);
+        var watch = new AddressWatch(settings, machine.withPage(reach));
         addresses = watch;
         List<Endpoint> inside = settings.addresses(machine.port());
         new Administrator(book).amend(charter -> charter.withAddresses(inside));

@@ -13,8 +13,10 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.CoordinatorPages;
+import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
@@ -31,11 +33,13 @@ public final class SwarmView {
     private final Context loop;
     private final CommandBus bus;
     private final @Nullable String page;
+    private final Profile.Api api;
 
     SwarmView(RoleProcess.Running node, SwarmBook book, @Nullable String page, String software) {
         this.software = software;
         this.book = book;
         this.page = page;
+        api = node.profile().api();
         peers = node.peers();
         bus = node.bus();
         loop = peers.vertx().getOrCreateContext();
@@ -45,6 +49,23 @@ public final class SwarmView {
     @Nullable
     String page() {
         return page;
+    }
+
+    /** Where the page is served: {@code page}, null without one, and what holds for other devices. Any thread may call it. */
+    public Future<ObjectNode> pages() {
+        ObjectNode json = JsonMapper.shared().createObjectNode().put("page", page);
+        return page == null
+                ? Future.succeededFuture(json)
+                : onLoop(() -> bus.ask(Addresses.ENTRANCE, false)).map(entrance -> {
+                    boolean isOpen = entrance.whyLocal() == null;
+                    boolean isShut = !isOpen && book.people().isOpen();
+                    return json.put("page", api.isLoopback() ? page : entrance.plain())
+                            .put("lan_page", isOpen ? entrance.plain() : null)
+                            .put("secure_page", entrance.secure())
+                            .put(
+                                    "page_trouble",
+                                    entrance.trouble() == null && isShut ? entrance.whyLocal() : entrance.trouble());
+                });
     }
 
     /** The roster alone, which a machine knows also while nothing runs. */
@@ -110,11 +131,11 @@ public final class SwarmView {
                         .compose(json -> models(swarm).map(models -> {
                             models.forEach(this::name);
                             json.put("idle", swarm.hasSteward() && swarm.loads().isEmpty())
-                                    .put("page", page)
                                     .putArray("models")
                                     .addAll(models);
                             return json;
-                        })));
+                        })))
+                .compose(json -> pages().map(json::setAll));
     }
 
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */

@@ -154,6 +154,7 @@ public record Profile(
             boolean enabled,
             String host,
             int port,
+            int tlsPort,
             List<String> origins,
             int intervalSeconds,
             int minIntervalSeconds,
@@ -324,6 +325,11 @@ public record Profile(
             boolean enabled,
             String host,
             int port,
+            boolean lan,
+            int httpsPort,
+            @Nullable String certFile,
+            @Nullable String certKeyFile,
+            int authority,
             @Nullable String keyFile,
             List<String> hosts,
             List<String> origins,
@@ -332,6 +338,15 @@ public record Profile(
             int keepAliveSeconds) {
         public boolean isLoopback() {
             return address("api.host", host).isLoopbackAddress();
+        }
+
+        /** Where this machine reaches the server itself. */
+        public String hostHere() {
+            return switch (host) {
+                case "0.0.0.0" -> "127.0.0.1";
+                case "::" -> "::1";
+                default -> host;
+            };
         }
 
         /** In lower case, without the scheme and port of a copied address. @throws ProfileException for an entry that is no host */

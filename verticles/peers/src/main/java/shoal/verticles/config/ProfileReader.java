@@ -50,6 +50,10 @@ public final class ProfileReader {
             "store",
             "keyFile",
             "api",
+            "certFile",
+            "api",
+            "certKeyFile",
+            "api",
             "chatTemplate",
             "coordinator");
 

@@ -92,9 +92,7 @@ public final class Identity implements Signer {
     /** As {@link #create()}, with a certificate for this host name. */
     public static Identity create(String host) {
         try {
-            var generator = KeyPairGenerator.getInstance("EC");
-            generator.initialize(new ECGenParameterSpec("secp256r1"));
-            KeyPair keys = generator.generateKeyPair();
+            KeyPair keys = newKeys();
             var name = new X500Name("CN=" + host);
             var builder = new X509v3CertificateBuilder(
                     name,
@@ -107,6 +105,16 @@ public final class Identity implements Signer {
             return new Identity(keys.getPrivate(), new JcaX509CertificateConverter().getCertificate(holder));
         } catch (GeneralSecurityException | OperatorCreationException failure) {
             throw new IllegalStateException("this JDK makes no P-256 certificate", failure);
+        }
+    }
+
+    static KeyPair newKeys() {
+        try {
+            var generator = KeyPairGenerator.getInstance("EC");
+            generator.initialize(new ECGenParameterSpec("secp256r1"));
+            return generator.generateKeyPair();
+        } catch (GeneralSecurityException failure) {
+            throw new IllegalStateException("this JDK makes no P-256 key", failure);
         }
     }
 
@@ -266,11 +274,7 @@ public final class Identity implements Signer {
 
     /** The private key as PKCS #8 PEM. */
     public String keyPem() {
-        try {
-            return Pem.write(new JcaPKCS8Generator(privateKey, null));
-        } catch (org.bouncycastle.util.io.pem.PemGenerationException failure) {
-            throw new IllegalStateException(failure);
-        }
+        return Pem.key(privateKey);
     }
 
     /** Signs a record of this node (SHA-256, ECDSA). */
@@ -298,6 +302,14 @@ public final class Identity implements Signer {
     /** PEM text. */
     static final class Pem {
         private Pem() {}
+
+        static String key(PrivateKey key) {
+            try {
+                return write(new JcaPKCS8Generator(key, null));
+            } catch (org.bouncycastle.util.io.pem.PemGenerationException failure) {
+                throw new IllegalStateException(failure);
+            }
+        }
 
         static String write(Object part) {
             var text = new StringWriter();

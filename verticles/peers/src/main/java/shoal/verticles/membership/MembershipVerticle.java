@@ -259,6 +259,10 @@ public final class MembershipVerticle extends VerticleBase {
             case Frame.Order(String json)
             when peer.right() != Right.GUEST && json.startsWith(CAPACITY) ->
                 bus.ask(Addresses.CAPACITY, json).map(Frame.Order::new);
+            case Frame.Order(String json)
+            when peer.right() != Right.GUEST && json.startsWith("{\"order\":\"entrance\",") ->
+                bus.ask(Addresses.ENTRANCE_ORDER, new Local.MemberOrder(peer.id(), json))
+                        .map(Frame.Order::new);
             default -> vertx.executeBlocking(() -> answerStranger(peer, question), false);
         };
         answer.onSuccess(frame -> stream.send(frame).onSuccess(_ -> stream.end()))

@@ -30,6 +30,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
 import tools.jackson.databind.node.MissingNode;
@@ -269,10 +270,11 @@ public final class SwarmBook {
                                 Feature.RESIDENCY,
                                 Feature.MACHINE,
                                 Feature.RENDEZVOUS,
-                                Feature.PEOPLE)
+                                Feature.PEOPLE,
+                                Feature.ENTRANCE)
                         .filter(feature -> isMachine
                                 && switch (feature) {
-                                    case RESIDENCY, PEOPLE -> right().includes(Right.ASK);
+                                    case RESIDENCY, PEOPLE, ENTRANCE -> right().includes(Right.ASK);
                                     case MACHINE -> right().includes(Right.COMPUTE);
                                     case RENDEZVOUS -> isOwner();
                                     default -> true;
@@ -416,6 +418,7 @@ public final class SwarmBook {
         Files.deleteIfExists(ModelBook.file(store));
         ended = true;
         PeopleBook.delete(store);
+        SwarmCertificates.forget(store);
         listeners.forEach(Runnable::run);
     }
 

@@ -4,6 +4,7 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServer;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.ServerWebSocket;
@@ -22,6 +23,7 @@ import java.util.SplittableRandom;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
@@ -36,6 +38,7 @@ import shoal.codec.tracker.TrackerQuery;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.torrent.tcp.Hangup;
 
 /** Serves HTTP announces and scrapes, WebTorrent's WebSockets and plain signalling on one port. It never carries a file's bytes. */
@@ -72,6 +75,10 @@ public final class TrackerVerticle extends VerticleBase {
 
     private long nextClient;
     private volatile int port;
+    private volatile int securePort;
+    private @Nullable ServerKeys keys;
+    private Future<?> securing = Future.succeededFuture();
+    private @Nullable HttpServer secure;
 
     /** A tracker whose seeder, if it has one, listens on the tracker's own address. */
     public TrackerVerticle(Profile.Tracker settings) {
@@ -92,6 +99,12 @@ public final class TrackerVerticle extends VerticleBase {
         rate = new Throttle<>(settings.messagesPerSecond(), BURST_SECONDS * settings.messagesPerSecond());
     }
 
+    /** It also speaks TLS, on {@code tracker.tlsPort}, while there is a certificate. Call it before the verticle is deployed. */
+    public TrackerVerticle securedBy(ServerKeys given) {
+        keys = given;
+        return this;
+    }
+
     @Override
     public Future<?> start() {
         var limits = new Tracker.Limits(
@@ -106,7 +119,38 @@ public final class TrackerVerticle extends VerticleBase {
                 new Tracker.Tick(),
                 effect -> clients.getOrDefault(effect.to(), _ -> {}).accept(effect));
         vertx.setPeriodic(PING_SECONDS * 1_000L, _ -> sockets.forEach(JsonSocket::ping));
-        var options = new HttpServerOptions()
+        Future<?> plain =
+                listen(options(), "tracker.port", settings.port()).onSuccess(server -> port = server.actualPort());
+        if (!(keys instanceof ServerKeys given)) {
+            return plain;
+        }
+        given.onChange(() ->
+                context.runOnContext(_ -> follow(given).onFailure(failure -> LOG.warn("{}", failure.getMessage()))));
+        return plain.compose(_ -> follow(given));
+    }
+
+    private Future<?> follow(ServerKeys given) {
+        securing = securing.transform(_ -> {
+            if (given.hasAny() && secure == null) {
+                return listen(given.secure(options()), "tracker.tlsPort", settings.tlsPort())
+                        .<Void>map(server -> {
+                            secure = server;
+                            securePort = server.actualPort();
+                            return null;
+                        });
+            }
+            if (!given.hasAny() && secure instanceof HttpServer server) {
+                secure = null;
+                securePort = 0;
+                return server.close();
+            }
+            return Future.succeededFuture();
+        });
+        return securing;
+    }
+
+    private HttpServerOptions options() {
+        return new HttpServerOptions()
                 .setHttp2ClearTextEnabled(false)
                 .setMaxInitialLineLength(MAX_REQUEST_LINE)
                 .setMaxWebSocketFrameSize(settings.messageBytes())
@@ -114,15 +158,17 @@ public final class TrackerVerticle extends VerticleBase {
                 .setPerFrameWebSocketCompressionSupported(false) // The limit would count compressed bytes.
                 .setPerMessageWebSocketCompressionSupported(false)
                 .setReadIdleTimeout(3 * PING_SECONDS);
+    }
+
+    private Future<HttpServer> listen(HttpServerOptions options, String key, int wanted) {
         return vertx.createHttpServer(options)
                 .connectionHandler(this::count)
                 .exceptionHandler(failure -> LOG.debug("a connection failed: {}", failure.toString()))
                 .requestHandler(this::serve)
-                .listen(settings.port(), host.getHostAddress())
-                .onSuccess(server -> port = server.actualPort())
+                .listen(wanted, host.getHostAddress())
                 .recover(failure -> Future.failedFuture(new ProfileException(
-                        "TCP " + new Endpoint(settings.host(), settings.port()) + " cannot be used for the tracker: "
-                                + failure.getMessage() + ". Choose another with tracker.port, 0 for any free one.")));
+                        "TCP " + new Endpoint(settings.host(), wanted) + " cannot be used for the tracker: "
+                                + failure.getMessage() + ". Choose another with " + key + ", 0 for any free one.")));
     }
 
     @Override
@@ -134,6 +180,11 @@ public final class TrackerVerticle extends VerticleBase {
     /** The bound port, once it has started. */
     public int port() {
         return port;
+    }
+
+    /** The port of wss and https at present, or 0. */
+    public int securePort() {
+        return securePort;
     }
 
     /** The ws and the http address for clients that know this machine by that name. */

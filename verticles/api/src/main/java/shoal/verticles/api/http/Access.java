@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
+import shoal.codec.people.Secrets;
 import shoal.verticles.config.Profile;
 
 /** Decides which requests are allowed: by the Host header, and by a web page's origin. */
@@ -22,11 +23,19 @@ public final class Access {
 
     private static final List<String> PROXY_HEADERS = List.of("Forwarded", "X-Forwarded-For", "X-Real-IP");
 
+    private static final String OF_SWARM = "of swarm";
+
+    private final OwnOrigins swarm;
     private final boolean loopback;
     private final Set<String> hosts;
     private final Set<String> origins;
 
     public Access(Profile.Api settings) {
+        this(settings, OwnOrigins.NONE);
+    }
+
+    public Access(Profile.Api settings, OwnOrigins swarm) {
+        this.swarm = swarm;
         loopback = settings.isLoopback();
         hosts = settings.allowedHosts();
         origins = settings.allowedOrigins();
@@ -55,6 +64,7 @@ public final class Access {
     boolean isOwn(String sent) {
         String host = plain(sent);
         return isLoopback(host)
+                || swarm.hasHost(host)
                 || hosts.stream()
                         .anyMatch(own -> own.startsWith("*") ? host.endsWith(own.substring(1)) : host.equals(own));
     }
@@ -64,7 +74,9 @@ public final class Access {
         HttpServerRequest http = request.request();
         HttpServerResponse response = request.response().putHeader("Vary", "Origin");
         String origin = http.getHeader("Origin");
-        boolean allowed = origin != null && (origins.contains("*") || origins.contains(origin));
+        boolean ofSwarm = origin != null && swarm.hasOrigin(origin) && !lendsOwnRights(http);
+        request.put(OF_SWARM, ofSwarm);
+        boolean allowed = ofSwarm || origin != null && (origins.contains("*") || origins.contains(origin));
         if (allowed) {
             response.putHeader("Access-Control-Allow-Origin", origin);
         }
@@ -74,7 +86,7 @@ public final class Access {
             throw ApiException.of(
                     403, "origin_not_allowed", "pages of " + origin + " may not ask; add it to api.origins");
         } else {
-            response.putHeader("Access-Control-Allow-Methods", "GET, HEAD, POST")
+            response.putHeader("Access-Control-Allow-Methods", ofSwarm ? "GET, HEAD, POST, DELETE" : "GET, HEAD, POST")
                     .putHeader(
                             "Access-Control-Allow-Headers",
                             Objects.requireNonNullElse(
@@ -84,6 +96,21 @@ public final class Access {
                     .setStatusCode(204)
                     .end();
         }
+    }
+
+    /** Anybody in the network can pose as a plain origin, so the swarm's pages get nothing that needs no key only because it comes from here. */
+    private boolean lendsOwnRights(HttpServerRequest http) {
+        boolean onlyLooks =
+                http.method().equals(HttpMethod.OPTIONS) || http.method().equals(HttpMethod.HEAD);
+        String key =
+                Objects.requireNonNullElse(http.getHeader("Authorization"), "").replaceFirst("^Bearer ", "");
+        return isFromHere(http)
+                && (isLoopback(plain(http.authority().host())) || !onlyLooks && !Secrets.looksLikeKey(key));
+    }
+
+    /** Whether the page of one of the swarm's machines asks, with a person's key. */
+    static boolean isPersonsPage(RoutingContext request) {
+        return request.get(OF_SWARM, false) && Keys.personOf(request) != null;
     }
 
     /**

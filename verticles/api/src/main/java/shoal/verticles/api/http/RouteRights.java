@@ -30,7 +30,7 @@ public final class RouteRights {
     /** A path that ends in {@code *} stands for all below it. */
     private static final Map<Caller, String> TABLE = new EnumMap<>(Map.of(
             Caller.ANYBODY,
-            "GET /, HEAD /, GET /join, GET /page/*, GET /health, HEAD /health, POST /v1/shoal/keys",
+            "GET /, HEAD /, GET /join, GET /page/*, GET /health, HEAD /health, POST /v1/shoal/keys, GET /v1/shoal/entrance, GET /authority.crt",
             Caller.CLIENT,
             """
             POST /v1/chat/completions, POST /v1/completions, POST /v1/responses, GET /v1/models, GET /v1/models/*,
@@ -42,7 +42,7 @@ public final class RouteRights {
             GET /v1/shoal/models, GET /v1/shoal/catalogue, GET /v1/shoal/nodes, GET /v1/shoal/loads, GET /v1/shoal/plan,
             POST /v1/shoal/documents,
             POST /v1/shoal/proof, GET /v1/shoal/evidence/:node, GET /v1/shoal/events, GET /v1/shoal/peer,
-            GET /v1/shoal/members, GET /v1/shoal/me""",
+            GET /v1/shoal/members, GET /v1/shoal/me, GET /v1/shoal/origins""",
             Caller.MANAGER,
             "POST /api/pull, POST /api/create, POST /api/copy, DELETE /api/delete",
             Caller.OWN_USER,
@@ -115,7 +115,8 @@ public final class RouteRights {
         HttpServerRequest http = request.request();
         return switch (caller) {
             case ANYBODY, CLIENT -> true;
-            case MANAGER -> Keys.mayManage(request) && SameOrigin.holds(http, settings);
+            case MANAGER ->
+                Keys.mayManage(request) && (SameOrigin.holds(http, settings) || Access.isPersonsPage(request));
             case OWN_USER ->
                 Keys.personOf(request) == null
                         && is(Caller.MANAGER, request)

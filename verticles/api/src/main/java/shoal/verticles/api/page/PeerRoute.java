@@ -1,6 +1,7 @@
 package shoal.verticles.api.page;
 
 import io.vertx.core.Future;
+import io.vertx.core.http.HttpServerRequest;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.net.URI;
@@ -9,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.IntSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -35,9 +37,13 @@ public final class PeerRoute {
     private final List<TorrentLink> links;
     private final List<URI> trackers;
     private final List<URI> webSeeds;
+    private final @Nullable URI ownTracker;
+    private final IntSupplier securePort;
 
-    /** It reads the TURN secret, so it blocks. */
-    public PeerRoute(CommandBus bus, Profile profile, @Nullable URI ownTracker) {
+    /** It reads the TURN secret, so it blocks. @param securePort on which the own tracker speaks wss at present, or 0 */
+    public PeerRoute(CommandBus bus, Profile profile, @Nullable URI ownTracker, IntSupplier securePort) {
+        this.ownTracker = ownTracker;
+        this.securePort = securePort;
         this.bus = bus;
         settings = profile.webrtc();
         servers = new IceServers(settings);
@@ -68,10 +74,21 @@ public final class PeerRoute {
 
     /** The servers that the page may reach as a peer, as sources of a security policy, which cannot name an IPv6 address. */
     public List<String> sources() {
-        return Stream.concat(trackers.stream(), trackers.isEmpty() ? Stream.empty() : webSeeds.stream())
+        return Stream.concat(
+                        Stream.of(false, true).map(this::trackers).flatMap(List::stream),
+                        trackers.isEmpty() ? Stream.empty() : webSeeds.stream())
                 .map(server -> server.getScheme() + "://"
                         + (isHere(server) || server.getHost().startsWith("[") ? "*" : server.getHost()) + port(server))
                 .distinct()
+                .toList();
+    }
+
+    /** A page under HTTPS may open no plain WebSocket, and the certificate is for the name that the page came from. */
+    private List<URI> trackers(boolean forHttps) {
+        int port = forHttps ? securePort.getAsInt() : 0;
+        return trackers.stream()
+                .map(tracker ->
+                        port > 0 && tracker.equals(ownTracker) ? URI.create("wss://localhost:" + port) : tracker)
                 .toList();
     }
 
@@ -88,12 +105,11 @@ public final class PeerRoute {
         if (model.isEmpty()) {
             throw ApiException.wrong("model", "name a model of /v1/models: /v1/shoal/peer?model=ID");
         }
-        String host = Objects.requireNonNull(request.request().authority()).host();
         return linkOf(model)
                 .onComplete((link, failure) -> {
                     ObjectNode json = JsonMapper.shared().createObjectNode();
                     if (failure == null) {
-                        describe(json.putNull("problem"), link, host);
+                        describe(json.putNull("problem"), link, request.request());
                     } else {
                         json.put("problem", failure.getMessage());
                     }
@@ -121,7 +137,8 @@ public final class PeerRoute {
                                         : "No magnet link of this model is known. Add it to torrent.links.")));
     }
 
-    private void describe(ObjectNode json, TorrentLink link, String host) {
+    private void describe(ObjectNode json, TorrentLink link, HttpServerRequest page) {
+        String host = Objects.requireNonNull(page.authority()).host();
         var bare = new TorrentLink(
                 link.v1Hash(),
                 link.v2Hash(),
@@ -136,7 +153,7 @@ public final class PeerRoute {
                 null,
                 Map.of());
         json.put("magnet", bare.toMagnet());
-        addAll(json.putArray("trackers"), trackers, host);
+        addAll(json.putArray("trackers"), trackers(page.isSSL()), host);
         addAll(json.putArray("web_seeds"), webSeeds, host);
         ArrayNode ice = json.putArray("ice_servers");
         for (IceServers.Server server : servers.issue("tab", Instant.now())) {

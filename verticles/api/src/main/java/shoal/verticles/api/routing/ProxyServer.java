@@ -247,7 +247,7 @@ public final class ProxyServer {
                 }
             });
             var options = new RequestOptions()
-                    .setHost(host())
+                    .setHost(profile.api().hostHere())
                     .setPort(port.getAsInt())
                     .setMethod(HttpMethod.valueOf(ask.method()))
                     .setURI(ask.path())
@@ -281,14 +281,6 @@ public final class ProxyServer {
                     .compose(open -> open.send(Buffer.buffer(body)))
                     .onFailure(failure -> refuse(String.valueOf(failure.getMessage())))
                     .onSuccess(this::answer);
-        }
-
-        private String host() {
-            return switch (profile.api().host()) {
-                case "0.0.0.0" -> "127.0.0.1";
-                case "::" -> "::1";
-                default -> profile.api().host();
-            };
         }
 
         private void answer(HttpClientResponse response) {

@@ -35,6 +35,7 @@ import shoal.verticles.swarm.MemberMachine;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.Redemption;
 import shoal.verticles.swarm.RoleStores;
+import tools.jackson.databind.JsonNode;
 
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
 @Command(
@@ -228,13 +229,13 @@ public final class JoinCommand implements Callable<Integer> {
                     () -> console.say((machine.holdsLayers() ? "handing over; a second Ctrl-C ends it at once. " : "")
                             + "This machine stays a member: shoal join starts it again."));
             try {
-                String page = machine.start(
+                JsonNode pages = machine.start(
                         console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
                 machine.onPipeline(waitsFor -> console.say(
                         waitsFor.isEmpty()
                                 ? "ready, and this machine coordinates"
                                 : ErrorLine.printable(book.inventory().spell(waitsFor))));
-                console.begin(page);
+                console.begin(pages);
                 machine.hasToldItsStart();
                 if (!machine.run()) {
                     throw new IOException(

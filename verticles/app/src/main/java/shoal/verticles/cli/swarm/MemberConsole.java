@@ -6,7 +6,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.TimeLeft;
 import shoal.codec.command.Command;
@@ -18,6 +17,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.membership.SwarmBook;
+import tools.jackson.databind.JsonNode;
 
 /** Tells a member's user which layers come to the machine, and how far they are. */
 final class MemberConsole {
@@ -83,8 +83,9 @@ final class MemberConsole {
         }
     }
 
-    /** Prints the first line. @param page null on a machine that may not ask */
-    void begin(@Nullable String page) throws InterruptedException {
+    /** Prints the first line. @param pages as {@link SwarmView#pages} */
+    void begin(JsonNode pages) throws InterruptedException {
+        String page = pages.path("page").stringValue(null);
         if (book.right().includes(Right.COMPUTE)) {
             heard.await(FIRST_LINE_DELAY.toMillis(), TimeUnit.MILLISECONDS);
         }
@@ -95,7 +96,7 @@ final class MemberConsole {
                             ? "this machine " + StatusText.duty(book.roster(), book.machine(), book.right())
                             : state)
                     + (page == null ? "" : (redraws ? "\n" : "      ") + "page and API  " + page);
-            System.out.println(TerminalSize.now().wrap(joined));
+            System.out.println(TerminalSize.now().wrap(joined) + StatusText.forPeople(pages));
         }
     }
 

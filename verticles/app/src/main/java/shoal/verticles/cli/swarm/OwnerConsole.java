@@ -98,9 +98,10 @@ final class OwnerConsole {
         tellReach(ErrorLine.printable(machine.router())); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
-        out.println("page and API  " + machine.page());
-        out.println(
-                "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
+        JsonNode pages = Blocking.await(view.pages());
+        String page = pages.path("page").asString();
+        out.println("page and API  " + page + StatusText.forPeople(pages));
+        out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
         if (invites) {
             InvitationText.printFirst(
                     new Administrator(book)

@@ -43,10 +43,11 @@ final class StatusText {
     static String of(JsonNode status) {
         var parts = new ArrayList<String>();
         parts.add(ErrorLine.printable("\"" + status.path("swarm").asString() + "\""
-                + (status.path("private").asBoolean() ? ", private" : "")
-                + (status.path("page").isString()
-                        ? "      page and API  " + status.path("page").asString()
-                        : "")));
+                        + (status.path("private").asBoolean() ? ", private" : "")
+                        + (status.path("page").isString()
+                                ? "      page and API  " + status.path("page").asString()
+                                : ""))
+                + forPeople(status));
         status.path("models").forEach(model -> parts.add(model(model)));
         if (status.path("models").isEmpty() && status.path("page").isString()) {
             parts.add(
@@ -60,6 +61,20 @@ final class StatusText {
             parts.add(links);
         }
         return String.join("\n\n", parts);
+    }
+
+    /** The lines that follow the page's address, each after a line break. @param pages as {@link SwarmView#pages} */
+    static String forPeople(JsonNode pages) {
+        String plain = pages.path("lan_page").asString("");
+        String secure = pages.path("secure_page").asString("");
+        boolean isNews = !plain.isEmpty() && !plain.equals(pages.path("page").asString(""));
+        String addresses = secure + (!isNews ? "" : secure.isEmpty() ? plain : ", or without encryption " + plain);
+        return Stream.of(
+                        addresses.isEmpty() ? "" : "other devices " + addresses,
+                        pages.path("page_trouble").asString(""))
+                .filter(line -> !line.isEmpty())
+                .map(line -> "\n" + ErrorLine.printable(line))
+                .collect(Collectors.joining());
     }
 
     private static String model(JsonNode model) {

@@ -1,0 +1,62 @@
+package shoal.verticles.api.entrance;
+
+import io.vertx.core.Future;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import shoal.codec.base.NodeId;
+import shoal.codec.residency.SwarmPicture;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Tells a device where HTTPS is and which authority it needs, and a page where else it can ask. */
+record EntranceRoutes(CommandBus bus, Supplier<SwarmOrigins> known) {
+    void mount(Router router) {
+        router.get("/v1/shoal/entrance").handler(this::entrance);
+        router.get("/authority.crt").handler(this::authority);
+        router.get("/v1/shoal/origins").handler(this::origins);
+    }
+
+    private void entrance(RoutingContext request) {
+        Local.Entrance now = known.get().entrance();
+        request.response().putHeader("Cache-Control", "no-store");
+        Replies.write(request, 200, Replies.object().put("secure", now.secure()).put("fingerprint", now.fingerprint()));
+    }
+
+    /** By this type iOS offers to install it. */
+    private void authority(RoutingContext request) {
+        if (!(known.get().root() instanceof String root)) {
+            throw ApiException.notFound(
+                    "this machine has no certificate of the swarm's authority. Add a person first: shoal people add NAME");
+        }
+        request.response()
+                .putHeader("Content-Type", "application/x-x509-ca-cert")
+                .putHeader("Cache-Control", "no-store")
+                .end(root);
+    }
+
+    private void origins(RoutingContext request) {
+        SwarmOrigins now = known.get();
+        HttpServerRequest http = request.request();
+        // The address of this request is known to work, but the shared name may mean another machine next time.
+        Stream<String> asked = Stream.ofNullable(http.authority())
+                .filter(host -> now.names() == null
+                        || !host.host().equalsIgnoreCase(now.names().shared()))
+                .map(host -> (http.isSSL() ? "https://" : "http://") + host);
+        Future<Predicate<NodeId>> living = now.others().isEmpty()
+                ? Future.succeededFuture(_ -> true)
+                : bus.picture(false).map(swarm -> id -> swarm.presence(id) != SwarmPicture.Presence.OFF);
+        living.onFailure(request::fail).onSuccess(isOn -> {
+            ObjectNode json = Replies.object();
+            Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);
+            request.response().putHeader("Cache-Control", "no-store");
+            Replies.write(request, 200, json);
+        });
+    }
+}

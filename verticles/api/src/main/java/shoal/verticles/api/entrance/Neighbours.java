@@ -1,0 +1,151 @@
+package shoal.verticles.api.entrance;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Member;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Local;
+import shoal.verticles.identity.Authority;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.Reach;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Exchanges {@link PageCard}s with the other members, and carries wishes for certificates to the administrators. One event loop. */
+final class Neighbours {
+    private static final Logger LOG = LoggerFactory.getLogger(Neighbours.class);
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+    private final Peers peers;
+    private final SwarmBook book;
+    private final Runnable onNews;
+    private final Map<NodeId, PageCard> cards = new HashMap<>();
+
+    /** The card that each was last sent, or that could not be sent for want of a connection. */
+    private final Map<NodeId, PageCard> sent = new HashMap<>();
+
+    /** The administrators that have not granted a wish since they were last heard. */
+    private final Set<NodeId> failed = new HashSet<>();
+
+    private PageCard own = PageCard.CLOSED;
+
+    Neighbours(Peers peers, SwarmBook book, Runnable onNews) {
+        this.peers = peers;
+        this.book = book;
+        this.onNews = onNews;
+        peers.onPeer(peer -> {
+            if (peer.has(Feature.ENTRANCE) && sent.remove(peer.id()) != null) {
+                onNews.run();
+            }
+        });
+    }
+
+    private Stream<NodeId> withPage() {
+        return book.roster().members().stream()
+                .filter(member -> member.right().includes(Right.ASK))
+                .map(Member::id);
+    }
+
+    /** This machine's place among the members that have a page, from 1. */
+    int number() {
+        return withPage().toList().indexOf(book.machine()) + 1;
+    }
+
+    /** The other members' cards, in the roster's order. There are none in a private swarm, whose members must not be sent people's text. */
+    Map<NodeId, PageCard> cards() {
+        var all = new LinkedHashMap<NodeId, PageCard>();
+        withPage()
+                .filter(id -> cards.containsKey(id) && !book.roster().charter().isPrivate())
+                .forEach(id -> all.put(id, cards.get(id)));
+        return all;
+    }
+
+    /** Sends the card to those that lack it. Completes when all have answered or failed. */
+    Future<?> tell(PageCard card) {
+        own = card;
+        return Future.join(withPage()
+                        .filter(id -> !id.equals(book.machine()) && !card.equals(sent.put(id, card)))
+                        .map(id -> ask(id, card.toOrder()))
+                        .toList())
+                .otherwiseEmpty();
+    }
+
+    /** For a swarm that has no people any more. */
+    void close() {
+        own = PageCard.CLOSED;
+        sent.clear();
+    }
+
+    private Future<JsonNode> ask(NodeId id, ObjectNode order) {
+        return peers.connect(id)
+                .compose(peer -> !peer.has(Feature.ENTRANCE)
+                        ? Future.failedFuture("it runs an earlier version")
+                        : peer.ask(StreamKind.MEMBERS, new Frame.Order(order.toString()), TIMEOUT)
+                                .map(answer -> hear(peer, ((Frame.Order) answer).json()))
+                                .onFailure(_ -> sent.remove(id)))
+                .onFailure(failure -> LOG.debug("no card from {}: {}", id.toShortHex(), failure.getMessage()));
+    }
+
+    private JsonNode hear(PeerConnection peer, String text) {
+        JsonNode json = JsonMapper.shared().readTree(text);
+        PageCard told = PageCard.of(json);
+        boolean isNear = peer.way().isDirect()
+                && (Reach.isLoopback(peer.remote()) || peer.remote().host().equals(told.address()));
+        PageCard card = isNear ? told : told.fromAfar();
+        failed.remove(peer.id());
+        if (!card.equals(cards.put(peer.id(), card))) {
+            onNews.run();
+        }
+        return json;
+    }
+
+    /** @param grant turns a wish into the answer to it */
+    Future<String> answer(Local.MemberOrder order, Function<String, Future<String>> grant) {
+        if (withPage().noneMatch(order.from()::equals)) {
+            return Future.failedFuture("the machine has no page");
+        }
+        return peers.connect(order.from()).compose(peer -> {
+            JsonNode wish = hear(peer, order.json()).path("wish");
+            return wish.isString()
+                    ? grant.apply(wish.asString())
+                            .map(pem -> own.toOrder().put("granted", pem).toString())
+                    : Future.succeededFuture(own.toOrder().toString());
+        });
+    }
+
+    /** The administrator with the greatest authority, as far as it answers. */
+    Optional<Map.Entry<NodeId, Authority.Id>> signer() {
+        return book.administrators().stream()
+                .filter(id -> !failed.contains(id))
+                .flatMap(id -> cards.get(id) instanceof PageCard card && card.signs() instanceof Authority.Id signs
+                        ? Stream.of(Map.entry(id, signs))
+                        : Stream.empty())
+                .max(Map.Entry.comparingByValue());
+    }
+
+    Future<String> wish(NodeId administrator, String wish) {
+        return ask(administrator, own.toOrder().put("wish", wish))
+                .map(answer -> answer.path("granted").asString(""))
+                .onFailure(_ -> {
+                    failed.add(administrator);
+                    sent.remove(administrator); // Its next card makes it count again.
+                });
+    }
+}

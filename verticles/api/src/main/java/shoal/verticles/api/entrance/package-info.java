@@ -1,0 +1,5 @@
+/** How people's devices reach the page: listeners in the local network, HTTPS, and the swarm's names and origins. */
+@NullMarked
+package shoal.verticles.api.entrance;
+
+import org.jspecify.annotations.NullMarked;
