@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { after, afterEach, beforeEach, test } from "node:test";
+import { after, afterEach, beforeEach, test as unbounded } from "node:test";
 import { chromium, devices } from "playwright-core";
 import { inspectPhone, PHONE } from "./inspect.js";
 import { KEY, Machine } from "./scripted.js";
@@ -43,6 +43,9 @@ afterEach(async () => {
 });
 
 after(() => browser.close());
+
+/** @type {(name: string, body: () => Promise<void>) => unknown} */
+const test = (name, body) => unbounded(name, { timeout: 120_000 }, body);
 
 /** @param {string} name */
 const press = (name, on = page) => on.getByRole("button", { name, exact: true }).click();
@@ -151,6 +154,7 @@ test("the page waits while no machine answers, and gives a stranger no key", asy
 });
 
 test("a slow prompt is waited for, and a connection that has died in silence is not", async () => {
+  attic.kill(); // A jump of the clock may fail a probe.
   await page.clock.install();
   await open();
   await ask();
@@ -310,7 +314,7 @@ test("an import merges, keeps text as text, and names what is wrong with a file"
     [file({ id: "chat-e", messages: [picture] }), 'In conversation 1, message 1, file 1, "picture"'],
   ])
     assert.ok((await importFile(content))?.includes(cause), cause);
-  await inspectPhone(page, "menu");
+  await inspectPhone(page, "import");
   await page.reload();
   await listed(page);
   assert.deepEqual((await titles()).sort(), [html, "B", "B"]);

@@ -138,9 +138,7 @@ async function readPdf(file, signal) {
     return { name: file.name, text };
   } catch (failure) {
     // A refusal begins with the file's name, whose case must stay.
-    throw failure instanceof Refusal && failure.message.startsWith(file.name)
-      ? new Error(`${failure.message}.`)
-      : new Error(reasonOf(failure));
+    throw failure instanceof Refusal && failure.message.startsWith(file.name) ? failure : new Error(reasonOf(failure));
   }
 }
 
