@@ -16,7 +16,7 @@ missing=()
 for package in g++ ocl-icd-libopencl1 pocl-opencl-icd gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user \
   openssh-server python3-libtorrent nginx-light aria2 rsync shellcheck chromium miniupnpd-nftables nftables iproute2 \
   conntrack curl python3-venv transmission-cli coturn buildah mmdebstrap xz-utils unzip python3-pil webp libjpeg-turbo-progs \
-  systemd bochs bochs-term bochsbios vgabios oclgrind; do
+  systemd bochs bochs-term bochsbios vgabios oclgrind firefox-esr webkit2gtk-driver xvfb; do
   dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
-import { inspect, repository } from "./inspect.js";
+import { inspectPhone, repository } from "./inspect.js";
 import { invite, ownPage, pageAddress, shoal } from "./swarm.js";
 
 const [browserPath, seeingModel] = process.argv.slice(2);
@@ -69,6 +69,10 @@ test("a swarm without a model is no problem, and suggests some", async () => {
   assert.ok(await page.locator("#problem").isHidden());
   await press("Get a model");
   assert.ok(await page.getByText("cannot be changed").isHidden());
+  const suggestions = page.locator("#catalogue [data-fits]");
+  await suggestions.first().waitFor();
+  assert.match(await suggestions.first().innerText(), /^fits on desk.* tokens\/s/);
+  assert.match(await suggestions.last().innerText(), /^needs .* more memory/);
   await field.fill("Smol");
   await press(/^smollm2:1.7b/);
   assert.equal(await field.inputValue(), "smollm2:1.7b");
@@ -93,7 +97,7 @@ test("a pull tells why it fails, or its progress, also after a reload", async ()
   await page.reload();
   await press("Models");
   await row.getByText("of 5.6 MB").waitFor();
-  await inspect(page, "pull");
+  await inspectPhone(page, "pull");
   site.emit("progress seen");
   await row.getByText("on desk: 5.6 MB").waitFor();
   await press("Close");

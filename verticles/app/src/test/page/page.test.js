@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
-import { inspect, repository } from "./inspect.js";
+import { inspect, inspectPhone, repository } from "./inspect.js";
 import { invite, ownPage, pageAddress, shoal } from "./swarm.js";
 
 const KEY = "a key that the page must know";
@@ -108,7 +108,7 @@ test("the remedy of a problem works, and pieces show by source", async () => {
   // PageIT scans this picture, and compares it with the code.
   await page.locator("#invitation canvas").screenshot({ path: "invitation.png" });
   writeFileSync("invitation.txt", code);
-  await inspect(page, "invitation");
+  await inspectPhone(page, "invitation");
   await button("Close").click();
   node = shoal(
     "join",
@@ -275,6 +275,7 @@ test("the page is accessible in light and dark, and fits a phone", async () => {
     await button(view).click();
     assert.equal((await page.locator(`#${view.toLowerCase()}`).boundingBox())?.width, 360);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360);
+    await inspectPhone(page, view.toLowerCase());
   }
 });
 

@@ -65,7 +65,10 @@ export class Library {
     status.textContent = this.#catalogue.length ? "" : "Finding out which models fit on these machines …";
     lookUp("v1/shoal/catalogue").then(
       (found) => {
-        this.#catalogue = /** @type {{models: Offer[]} | undefined} */ (found)?.models ?? [];
+        const offers = /** @type {{models: Offer[]} | undefined} */ (found)?.models ?? [];
+        // Those that fit come first already. The smallest of them cannot chat, which is what this page is for.
+        const leads = (/** @type {Offer} */ { fits, embeds }) => Number(Boolean(fits && !embeds));
+        this.#catalogue = offers.toSorted((a, b) => leads(b) - leads(a));
         status.textContent = "";
         this.show();
       },

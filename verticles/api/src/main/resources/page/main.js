@@ -24,7 +24,7 @@ const UNREACHABLE = {
 };
 const SEARCHING = {
   message: "The machine that this page asked does not answer",
-  remedy: "Looking for another one. If this lasts, check the network.",
+  remedy: "Looking for another one. If this lasts, check the network, or ask whoever runs Shoal.",
 };
 
 /** A model that is loading is not ready, which is worth a warning only if it lasts. */

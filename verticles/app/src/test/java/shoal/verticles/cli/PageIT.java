@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.zxing.BinaryBitmap;
 import com.google.zxing.DecodeHintType;
@@ -11,6 +12,7 @@ import com.google.zxing.qrcode.QRCodeReader;
 import java.awt.image.BufferedImage;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -23,9 +25,11 @@ import shoal.verticles.cli.files.Models;
 
 /** Runs the scripts of src/test/page, which visit the page in browsers: that of {@code shoal up}, or of scripted machines. */
 final class PageIT {
+    private static final List<String> NODE = List.of("node");
+
     @Test
     void aUserChatsAndWatchesTheSwarm(@TempDir Path directory) throws Exception {
-        run("page.test.js", directory);
+        run(NODE, "page.test.js", directory, smol());
         BufferedImage shown = ImageIO.read(directory.resolve("invitation.png").toFile());
         int width = shown.getWidth();
         int height = shown.getHeight();
@@ -42,40 +46,46 @@ final class PageIT {
     @Test
     @Tag("slow")
     void anAnswerGoesOnThroughTheCoordinatorsDeath(@TempDir Path directory) throws Exception {
-        run("failover.test.js", directory);
+        run(NODE, "failover.test.js", directory, smol());
+    }
+
+    @Test
+    @Tag("slow")
+    void peopleJoinInThreeBrowsers(@TempDir Path directory) throws Exception {
+        for (String program : List.of("firefox-esr", "WebKitWebDriver", "Xvfb")) {
+            assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is missing; run .ci/install.sh");
+        }
+        run(BrowserPrograms.offline("node"), "people.test.js", directory, smol());
     }
 
     @Test
     void modelsComeAndGo(@TempDir Path directory) throws Exception {
         Path seeing = directory.resolve("seeing/seeing.gguf");
         TinyModels.writeSeeing(0, seeing);
-        run("models.test.js", directory, seeing);
+        run(NODE, "models.test.js", directory, seeing);
     }
 
     @Test
     void aPhoneBearsWhatBefallsItsMachinesAndItsStorage(@TempDir Path directory) throws Exception {
-        run("phone.test.js", directory, Program.REPOSITORY.resolve("verticles/api/target/classes/page"));
+        run(NODE, "phone.test.js", directory, Program.REPOSITORY.resolve("verticles/api/target/classes/page"));
     }
 
-    private static void run(String script, Path directory) throws Exception {
+    private static Path smol() throws Exception {
         PublishedModels.requireSmol();
-        run(script, directory, Models.resolve(PublishedModels.SMOL));
+        return Models.resolve(PublishedModels.SMOL);
     }
 
-    private static void run(String script, Path directory, Path input) throws Exception {
+    private static void run(List<String> node, String script, Path directory, Path input) throws Exception {
         Path chromium = BrowserPrograms.chromium();
         Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
+        var command = new ArrayList<>(node);
+        command.addAll(List.of("--test-reporter=tap", sources.resolve(script).toString(), chromium.toString(), input.toString()));
         String report = ClientPrograms.run(
                 directory,
                 directory,
                 Map.of("SHOAL_COMMAND", Program.JSON.writeValueAsString(Program.launcher())),
-                List.of(
-                        "node",
-                        "--test-reporter=tap",
-                        sources.resolve(script).toString(),
-                        chromium.toString(),
-                        input.toString()));
+                command);
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }
 }
