@@ -43,6 +43,8 @@ final class PeopleApartTest {
         laptop = people.add("Ann", rights, "laptop", true).secret();
         other = people.add("Ben", rights, "", true).secret();
         server = new ScriptedCoordinator(book, null);
+        server.post(
+                "/v1/completions", ScriptedCoordinator.json("{'prompt':'a'}")); // From here on its answers have a text.
         http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     }
 

@@ -57,7 +57,7 @@ final class ScriptedCoordinator implements AutoCloseable {
     private final List<Local> asked = new CopyOnWriteArrayList<>();
     private final QuicEndpoint endpoint;
     private final String url;
-    private volatile List<ReplyEvent> reply = List.of(new ReplyEvent.Text("Yes."));
+    private volatile List<ReplyEvent> reply = List.of();
 
     ScriptedCoordinator() {
         this(null, null);

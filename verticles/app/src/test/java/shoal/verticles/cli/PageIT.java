@@ -80,7 +80,8 @@ final class PageIT {
         Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
         var command = new ArrayList<>(node);
-        command.addAll(List.of("--test-reporter=tap", sources.resolve(script).toString(), chromium.toString(), input.toString()));
+        command.addAll(List.of(
+                "--test-reporter=tap", sources.resolve(script).toString(), chromium.toString(), input.toString()));
         String report = ClientPrograms.run(
                 directory,
                 directory,
