@@ -7,7 +7,7 @@ import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
@@ -102,8 +102,7 @@ public final class Pdfs {
     Future<?> readAll(RoutingContext request, ObjectNode body) {
         return bodies.onWorker(request, () -> {
                     List<Pdf> newestFirst = Contents.files(body).reversed().stream()
-                            .map(Pdf::of)
-                            .filter(Objects::nonNull)
+                            .flatMap(part -> Stream.ofNullable(Pdf.of(part)))
                             .toList();
                     newestFirst.stream()
                             .skip(MAX_FILES)

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.generate.ModelDrafter;
@@ -125,7 +126,7 @@ public final class DraftModel implements AutoCloseable {
                     .filter(session -> !question.running().contains(session))
                     .findFirst()
                     .orElse(drafters.firstEntry().getKey());
-            drafters.remove(unused).drafter().close();
+            Objects.requireNonNull(drafters.remove(unused)).drafter().close();
         }
         return new Context(
                 question.scope(),
