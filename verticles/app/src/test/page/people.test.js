@@ -54,10 +54,16 @@ async function makeLink(button) {
 }
 
 test("Chromium can install the page", async () => {
-  await own.goto(await ownPage());
-  await own.evaluate(() => navigator.serviceWorker.ready);
   const tools = await profile.newCDPSession(own);
-  assert.deepEqual((await tools.send("Page.getInstallabilityErrors")).installabilityErrors, []);
+  const errors = async () => (await tools.send("Page.getInstallabilityErrors")).installabilityErrors;
+  const address = await ownPage();
+  const icon = await own.goto(new URL("page/icon.svg", address).href);
+  assert.notDeepEqual(await errors(), []);
+  assert.ok(icon);
+  assert.equal((await fetch(icon.url(), { headers: { "If-None-Match": icon.headers().etag } })).status, 304);
+  await own.goto(address);
+  await own.evaluate(() => navigator.serviceWorker.ready);
+  assert.deepEqual(await errors(), []);
 });
 
 test("the machine's user adds a person, who joins and may chat but not manage models", async () => {
@@ -165,4 +171,11 @@ test("a removed person is told once, and the page then asks no more", async () =
   await inspectPhone(phone, "removed");
   assert.deepEqual([asked, await phone.locator("dialog[open]").count()], [0, 0]);
   await phone.close();
+});
+
+test("the page opens when its machine is dead", async () => {
+  up.kill("SIGKILL");
+  await once(up, "exit");
+  await own.reload();
+  await own.locator("#problem", { hasText: "Shoal does not answer." }).waitFor();
 });

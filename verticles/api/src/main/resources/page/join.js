@@ -1,7 +1,7 @@
 // The page behind a person's link. It never sends the ticket: it only finds the address at which to use it.
 
 import { deviceName } from "./device.js";
-import { byId } from "./dom.js";
+import { byId, element } from "./dom.js";
 
 const PROBE_MILLIS = 4000;
 const PAUSE_MILLIS = 1500;
@@ -42,7 +42,7 @@ function showSteps(secure, fingerprint) {
   own?.toggleAttribute("open", true);
   own?.parentElement?.prepend(own);
   byId("name", HTMLElement).textContent = new URL(secure).hostname;
-  byId("fingerprint", HTMLElement).textContent = fingerprint;
+  byId("fingerprint", HTMLElement).append(...fingerprint.split(/(?<=:)/).flatMap((pair) => [pair, element("wbr")]));
   byId("steps", HTMLElement).hidden = false;
 }
 
