@@ -20,6 +20,7 @@ import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
@@ -133,6 +134,12 @@ record StatusRoutes(
     }
 
     private void proof(RoutingContext request) {
+        if (Keys.personOf(request) != null) { // Its tokens would pass a daily limit by.
+            throw ApiException.of(
+                    403,
+                    "permission_error",
+                    "a person's key makes no proof. Run shoal doctor on a machine of the swarm");
+        }
         atCoordinator(
                 request,
                 here -> bodies.read(request)

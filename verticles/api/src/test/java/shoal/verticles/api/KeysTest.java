@@ -127,6 +127,9 @@ final class KeysTest {
                 429,
                 send("POST /v1/embeddings", "{'model':'m','input':'a'}", anns).statusCode());
         assertEquals(
+                403,
+                send("POST /v1/shoal/proof", "{'prompt':'a','tokens':1}", anns).statusCode());
+        assertEquals(
                 ScriptedCoordinator.json("{'name':'Ann','may_manage':false,'daily_tokens':2,'tokens_today':2}"),
                 ScriptedCoordinator.json(send("GET /v1/shoal/me", "", anns).body()));
     }
