@@ -16,7 +16,8 @@ missing=()
 for package in g++ ocl-icd-libopencl1 pocl-opencl-icd gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user \
   openssh-server python3-libtorrent nginx-light aria2 rsync shellcheck chromium miniupnpd-nftables nftables iproute2 \
   conntrack curl python3-venv transmission-cli coturn buildah mmdebstrap xz-utils unzip python3-pil webp libjpeg-turbo-progs \
-  systemd bochs bochs-term bochsbios vgabios oclgrind firefox-esr webkit2gtk-driver xvfb; do
+  systemd bochs bochs-term bochsbios vgabios oclgrind firefox-esr webkit2gtk-driver xvfb \
+  libnss3-tools libcap2 libdbus-1-3 libexpat1; do
   dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then
@@ -34,6 +35,13 @@ fi
 command -v go >/dev/null || (apt-get update -qq && apt-get install -y -qq golang-go) # It downloads Ollama's types.
 command -v npm >/dev/null || (apt-get update -qq && apt-get install -y -qq npm)
 python3 -m pip --version >/dev/null 2>&1 || (apt-get update -qq && apt-get install -y -qq python3-pip)
+# Avahi is only unpacked: installed, it would start a daemon here and change how this machine resolves names.
+if [ ! -d "$programs/avahi" ]; then
+  debs=$(mktemp -d)
+  (cd "$debs" && apt-get update -qq && apt-get download -qq avahi-daemon libavahi-core7 libavahi-common3 libdaemon0 libnss-mdns)
+  for deb in "$debs"/*.deb; do dpkg -x "$deb" "$debs/avahi"; done
+  mkdir -p "$programs" && mv "$debs/avahi" "$programs" && rm -r "$debs"
+fi
 
 conda() { # FOLDER PROGRAM PACKAGE
   [ -x "$1/bin/$2" ] || micromamba create -y -q -p "$1" -c conda-forge "$3"

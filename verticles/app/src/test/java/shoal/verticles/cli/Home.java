@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import java.util.stream.Collectors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,17 +23,22 @@ final class Home implements AutoCloseable {
     private final Namespaces network;
     private final Program program;
 
-    Home(Path directory) throws IOException, InterruptedException {
+    /** @param guests further devices on the switch */
+    Home(Path directory, String... guests) throws IOException, InterruptedException {
         this.directory = directory;
         program = new Program(directory);
-        network = new Namespaces(
-                Stream.concat(Stream.of(SWITCH), MACHINES.stream()).toArray(String[]::new));
+        List<String> all = Stream.concat(MACHINES.stream(), Stream.of(guests)).toList();
+        network = new Namespaces(Stream.concat(Stream.of(SWITCH), all.stream()).toArray(String[]::new));
         network.run(SWITCH, "ip link add name lan up type bridge");
-        for (String machine : MACHINES) {
-            network.cable(machine, "192.168.7." + (2 + MACHINES.indexOf(machine)) + "/24", SWITCH, "");
+        for (String machine : all) {
+            network.cable(machine, "192.168.7." + (2 + all.indexOf(machine)) + "/24", SWITCH, "");
             plug(machine, true);
             Files.createDirectories(folder(machine));
         }
+    }
+
+    Namespaces network() {
+        return network;
     }
 
     Path folder(String machine) {
@@ -41,6 +47,16 @@ final class Home implements AutoCloseable {
 
     /** Starts a command, with nothing on its standard input. */
     Program.Running shoal(String machine, List<String> words) {
+        return start(machine, command(machine, words));
+    }
+
+    /** Runs a command in a terminal, and returns what that was sent. */
+    String inTerminal(String machine, String... words) throws IOException, InterruptedException {
+        String quoted = command(machine, List.of(words)).stream().collect(Collectors.joining("' '", "'", "'"));
+        return network.run(machine, "script -qec \"stty cols 120 rows 50; " + quoted + "\" /dev/null </dev/null");
+    }
+
+    private List<String> command(String machine, List<String> words) {
         var command = new ArrayList<>(List.of(
                 "env",
                 "-i",
@@ -50,7 +66,7 @@ final class Home implements AutoCloseable {
                 "SHOAL_STORE=" + folder(machine).resolve(".shoal")));
         command.addAll(SHOAL);
         command.addAll(words);
-        return start(machine, command);
+        return command;
     }
 
     /** Starts a request to the machine's own API. The reply's body is printed as it comes. */

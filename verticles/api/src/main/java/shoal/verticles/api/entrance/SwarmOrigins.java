@@ -1,5 +1,6 @@
 package shoal.verticles.api.entrance;
 
+import shoal.verticles.api.http.OwnOrigins;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -23,9 +24,10 @@ record SwarmOrigins(
         Map<NodeId, PageCard> others,
         @Nullable SwarmNames names,
         @Nullable KeyedChain named,
-        @Nullable String root) {
+        @Nullable String root) implements OwnOrigins {
 
-    boolean hasHost(String host) {
+    @Override
+    public boolean hasHost(String host) {
         return named != null && named.covers(host)
                 || names != null
                         && (names.all().contains(host)
@@ -33,7 +35,8 @@ record SwarmOrigins(
                                         && host.replaceAll("[\\[\\]]", "").equals(own.address()));
     }
 
-    boolean hasOrigin(String origin) {
+    @Override
+    public boolean hasOrigin(String origin) {
         String host = origin.replaceFirst("^https://(.*?)(:\\d+)?$", "$1");
         return names != null
                 && (origin.startsWith("https://") && (names.all().contains(host) || named != null && named.covers(host))

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class TerminalQrTest {
+public class TerminalQrTest {
     private static final String CODE = "sh1-q7t4-m2xk-9fhw-c3rd-8bnv-e5ya-t6gp-z0js-4wqh-k1md-7xcf-b9ru-n2-x2";
     private static final int BLACK = 0x000000;
     private static final int WHITE = 0xffffff;
@@ -40,7 +40,7 @@ class TerminalQrTest {
     }
 
     /** Paints the text as a terminal with this background would, and reads the image. */
-    private static String scan(String text, int background) throws ReaderException {
+    public static String scan(String text, int background) throws ReaderException {
         int side = 60 * CELL + 2 * MARGIN;
         int[] pixels = new int[side * side];
         Arrays.fill(pixels, background);

@@ -1,0 +1,245 @@
+package shoal.verticles.api.entrance;
+
+import io.vertx.core.Vertx;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.identity.SwarmNames;
+import shoal.verticles.membership.SwarmBook;
+import shoal.codec.wire.StreamKind;
+import java.util.stream.Stream;
+import java.nio.charset.StandardCharsets;
+import java.util.Set;
+import shoal.verticles.identity.ServerKeys;
+import java.util.concurrent.Semaphore;
+import io.vertx.ext.web.Router;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.Right;
+import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.Profile;
+import java.util.function.Predicate;
+import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.peer.PeerRefusedException;
+import java.nio.file.Path;
+import shoal.verticles.membership.MembershipVerticle;
+import java.util.Map;
+import shoal.codec.base.MalformedException;
+import shoal.verticles.bus.Local;
+import java.util.List;
+import java.net.InetAddress;
+import shoal.verticles.identity.Identity;
+import java.io.IOException;
+import io.vertx.core.http.HttpServerRequest;
+import shoal.codec.wire.Frame;
+import java.nio.file.Files;
+import shoal.codec.base.Endpoint;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import shoal.verticles.bus.CommandBus;
+import java.util.stream.Collectors;
+import shoal.codec.member.Charter;
+import java.util.Base64;
+import java.util.ArrayList;
+import org.junit.jupiter.api.AfterEach;
+import shoal.verticles.peer.Admission;
+import shoal.verticles.membership.Administrator;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.api.http.Access;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import io.vertx.core.http.HttpServer;
+import java.net.ServerSocket;
+import java.net.Socket;
+
+/** Machines with real stores and connections, all on loopback. PhoneIT has them in a network. */
+@Timeout(120)
+final class EntranceTest {
+    private static final Duration BOUND = Duration.ofSeconds(30);
+
+    @TempDir
+    private Path directory;
+
+    private final List<Vertx> running = new ArrayList<>();
+
+    private record Machine(SwarmBook book, QuicEndpoint peers, CommandBus bus, ServerKeys keys) {
+        /** Returns the root of its certificate, once it is one that this accepts. */
+        String awaitCertificate(Predicate<String> wanted) throws Exception {
+            var changes = new Semaphore(0);
+            keys.onChange(changes::release);
+            while (!keys.hasAny() || !wanted.test(root())) {
+                changes.acquire();
+            }
+            return root();
+        }
+
+        private String root() throws IOException {
+            String pem = Files.readString(book.store().resolve("https.pem"));
+            return pem.substring(pem.lastIndexOf("-----BEGIN"));
+        }
+
+        boolean hasAuthority() {
+            return Files.exists(book.store().resolve("authority.pem"));
+        }
+
+        void addPerson() throws IOException {
+            new PeopleKeys(book.people()).add("Ann", PeopleKeys.Rights.UNCHANGED, "", true);
+            bus.ask(Addresses.ENTRANCE, true).await();
+        }
+    }
+
+    @AfterEach
+    void stop() {
+        running.forEach(vertx -> vertx.close().await());
+    }
+
+    private Vertx vertx() {
+        running.add(Vertx.vertx());
+        return running.getLast();
+    }
+
+    private static QuicEndpoint open(Vertx vertx, Identity key, Admission admission) {
+        var settings = new QuicEndpoint.Settings(
+                new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "shoal", null, "test", QuicEndpoint.PROTOCOL, admission);
+        return QuicEndpoint.open(vertx, key, settings).await();
+    }
+
+    /** Its profile says that it would serve a network, and it finds none. */
+    private Machine start(SwarmBook book, int generation) throws IOException {
+        Vertx vertx = vertx();
+        CommandBus bus = CommandBus.install(vertx);
+        QuicEndpoint peers = open(vertx, SwarmBook.machineKey(book.store()), book.admission());
+        Profile profile = new ProfileReader()
+                .set("quic.host=0.0.0.0")
+                .set("api.authority=" + generation)
+                .read();
+        var keys = new ServerKeys(profile.api());
+        var entrance = new Entrance(peers, bus, profile, keys, new Entrance.Machine(book, InetAddress::getLoopbackAddress));
+        vertx.deployVerticle(new MembershipVerticle(peers, bus, book)).await();
+        vertx.deployVerticle(_ -> entrance.start(_ -> {}, 8080)).await();
+        return new Machine(book, peers, bus, keys);
+    }
+
+    private Machine found(boolean isPrivate) throws IOException {
+        var charter = new Charter("home", "shoal", isPrivate, List.of(), List.of(), List.of(), 0);
+        Machine owner = start(SwarmBook.found(directory.resolve("desk"), charter, "desk"), 1);
+        new Administrator(owner.book).amend(before -> before.withAddresses(owner.peers.advertised()));
+        return owner;
+    }
+
+    private Machine join(Machine owner, String name, int generation) throws IOException {
+        Path store = directory.resolve(name);
+        QuicEndpoint guest = open(running.getFirst(), SwarmBook.machineKey(store), null);
+        var wish = new Frame.Redeem(
+                new Administrator(owner.book).invite(Right.COMPUTE, BOUND, 1, true).ticket(), name, 1L << 40, true, List.of());
+        Frame answer = guest.connectAsGuest(owner.peers.bound())
+                .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
+                .await();
+        guest.close().await();
+        return start(SwarmBook.admitted(store, owner.book.machine(), (Frame.Admitted) answer), generation);
+    }
+
+    private static Frame wish(Machine from, Machine to, String wish) {
+        var order = new Frame.Order(PageCard.CLOSED.toOrder().put("wish", wish).toString());
+        return from.peers.connect(to.book.machine()).compose(peer -> peer.ask(StreamKind.MEMBERS, order, BOUND)).await();
+    }
+
+    @Test
+    void certificatesReachEveryMemberAndTheAuthorityOnlyAdministrators() throws Exception {
+        Machine desk = found(false);
+        Machine attic = join(desk, "attic", 1);
+        Machine laptop = join(desk, "laptop", 2);
+        assertNull(desk.bus.ask(Addresses.ENTRANCE, true).await().fingerprint());
+        assertFalse(desk.hasAuthority(), "without people");
+
+        desk.addPerson();
+        String first = desk.awaitCertificate(_ -> true);
+        attic.awaitCertificate(first::equals);
+        laptop.awaitCertificate(first::equals);
+        assertThrows(PeerRefusedException.class, () -> wish(attic, desk, "authority"));
+
+        new Administrator(desk.book).appoint("laptop");
+        String second = laptop.awaitCertificate(root -> !root.equals(first));
+        desk.awaitCertificate(second::equals);
+        attic.awaitCertificate(second::equals);
+        assertEquals(
+                List.of(true, true, false),
+                Stream.of(desk, laptop, attic).map(Machine::hasAuthority).toList());
+    }
+
+    @Test
+    void aPrivateSwarmsMemberGetsNoCertificate() throws Exception {
+        Machine desk = found(true);
+        Machine attic = join(desk, "attic", 1);
+        desk.addPerson();
+        assertTrue(desk.hasAuthority());
+        String key = Base64.getEncoder().encodeToString(Identity.create().publicKey());
+        var refused = assertThrows(PeerRefusedException.class, () -> wish(attic, desk, key));
+        assertTrue(refused.getMessage().contains("no certificate"), refused.getMessage());
+    }
+
+    @Test
+    void httpsTakesTheNextFreePortAndClosingEndsConnections() throws Exception {
+        var asked = new CompletableFuture<HttpServerRequest>();
+        var listeners = new Listeners(vertx(), asked::complete, new ServerKeys(new ProfileReader().read().api()));
+        try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            var secure = new Listeners.Place("127.0.0.1", taken.getLocalPort(), true);
+            var blocked = new Listeners.Place("127.0.0.1", taken.getLocalPort(), false);
+            var plain = new Listeners.Place("127.0.0.1", 0, false);
+            listeners.keep(Set.of(secure, blocked, plain)).await();
+            assertTrue(listeners.port(secure) > taken.getLocalPort());
+            assertEquals(1, listeners.troubles().count());
+            try (var client = new Socket("127.0.0.1", listeners.port(plain))) {
+                client.getOutputStream().write("GET / HTTP/1.1\r\nHost: a\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                asked.get();
+                listeners.keep(Set.of()).await();
+                assertEquals(-1, client.getInputStream().read());
+            }
+            assertEquals(0, listeners.troubles().count());
+        }
+    }
+
+    @Test
+    void theSwarmsPagesGetNothingThatNeedsNoKey() throws IOException {
+        var names = new SwarmNames("shoal-12ab34");
+        var near = new PageCard("192.168.7.3", 8080, 2, 8444, "", null);
+        var far = new PageCard("192.168.7.4", 8080, 3, 8443, "https://llm.example", null).fromAfar();
+        var known = new SwarmOrigins(
+                new Local.Entrance("", null, null, null, null),
+                new PageCard("192.168.7.2", 8080, 1, 8443, "", null),
+                Map.of(Identity.create().nodeId(), near, Identity.create().nodeId(), far),
+                names,
+                null,
+                null);
+        assertFalse(near.hasSharedName());
+        assertEquals(
+                Set.of("https://shoal-12ab34-1.local:8443", "https://shoal-12ab34-2.local:8444", "https://llm.example"),
+                known.origins(true, _ -> true).collect(Collectors.toSet()));
+        assertThrows(MalformedException.class, () -> new PageCard("a; script-src *", 1, 1, 1, "", null));
+
+        Vertx vertx = vertx();
+        var access = new Access(new ProfileReader().read().api(), known);
+        Router router = Router.router(vertx);
+        router.route().handler(access::checkHost).handler(access::checkOrigin).handler(request -> request.end());
+        HttpServer server = vertx.createHttpServer().requestHandler(router).listen(0, "127.0.0.1").await();
+        for (String row : List.of(
+                "192.168.7.2 http://192.168.7.3:8080 true",
+                "shoal-12ab34-1.local https://shoal-12ab34.local:8443 true",
+                "192.168.7.2 http://192.168.7.4:8080 false",
+                "192.168.7.2 http://192.168.7.3:3000 false",
+                "192.168.7.2 http://shoal-12ab34.local:8080 false",
+                "localhost http://192.168.7.3:8080 false")) {
+            String[] parts = row.split(" ");
+            try (var client = new Socket("127.0.0.1", server.actualPort())) {
+                client.getOutputStream()
+                        .write(("OPTIONS / HTTP/1.1\r\nConnection: close\r\nHost: " + parts[0] + "\r\nOrigin: " + parts[1] + "\r\n\r\n")
+                                .getBytes(StandardCharsets.US_ASCII));
+                String answer = new String(client.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
+                assertEquals(parts[2], String.valueOf(answer.contains("Allow-Origin") && answer.contains("DELETE")), row);
+            }
+        }
+    }
+}
