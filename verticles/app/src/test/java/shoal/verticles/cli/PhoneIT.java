@@ -87,9 +87,10 @@ final class PhoneIT {
                         "--set=coordinator.groups=never",
                         "--set=coordinator.warmUpSeconds=0"));
         String invitation = find("sh1-[-\\w]+", desk.awaitLine("sh1-"));
-        Program.Running laptop = home.shoal("laptop", List.of("join", invitation, "--name=laptop"));
+        String ownCopy = "--set=store.lookIn=" + model.getParent(); // A spare's download gives way on a busy computer.
+        Program.Running laptop = home.shoal("laptop", List.of("join", invitation, "--name=laptop", ownCopy));
         laptop.awaitLine("joined");
-        home.shoal("attic", List.of("join", invitation, "--name=attic")).awaitLine("joined");
+        home.shoal("attic", List.of("join", invitation, "--name=attic", ownCopy)).awaitLine("joined");
         laptop.awaitLine("the whole model is here");
     }
 

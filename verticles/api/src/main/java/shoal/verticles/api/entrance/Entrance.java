@@ -65,7 +65,7 @@ public final class Entrance implements OwnOrigins {
     @SuppressWarnings("NullAway.Init")
     private Listeners listeners;
 
-    private @Nullable Neighbours neighbours;
+    private @Nullable OtherPages otherPages;
     private @Nullable SwarmCertificates certificates;
     private @Nullable NameResponder responder;
     private SwarmCertificates.Held held = SwarmCertificates.Held.NOTHING;
@@ -101,8 +101,8 @@ public final class Entrance implements OwnOrigins {
         keys.onChange(wake);
         if (machine != null) {
             SwarmBook book = machine.book;
-            var others = new Neighbours(peers, book, this::wake);
-            neighbours = others;
+            var others = new OtherPages(peers, book, this::wake);
+            otherPages = others;
             book.onChange(wake);
             book.people().onChange(wake);
             bus.answerLocally(
@@ -155,7 +155,7 @@ public final class Entrance implements OwnOrigins {
         if (hasPeople || keys.named() != null) {
             timer = vertx.setTimer(REST.toMillis(), _ -> wake());
         }
-        if (hasPeople && machine instanceof Machine own && neighbours instanceof Neighbours others) {
+        if (hasPeople && machine instanceof Machine own && otherPages instanceof OtherPages others) {
             return vertx.executeBlocking(() -> locate(own))
                     .compose(found -> {
                         lan = found;
@@ -171,8 +171,8 @@ public final class Entrance implements OwnOrigins {
                     });
         }
         held = SwarmCertificates.Held.NOTHING;
-        if (neighbours != null) {
-            neighbours.close();
+        if (otherPages != null) {
+            otherPages.close();
         }
         Future<LanAddress> served =
                 machine instanceof Machine own && !profile.api().isLoopback()
@@ -205,13 +205,9 @@ public final class Entrance implements OwnOrigins {
         return certificates;
     }
 
-    /** Only the owner's machine of a private swarm may see text, so no other can have the names. */
-    private static boolean mayHaveNames(SwarmBook book, NodeId id) {
-        return !book.roster().charter().isPrivate() || id.equals(book.owner());
-    }
-
-    private Future<?> certify(SwarmBook book, Neighbours others, boolean makesAuthority) {
-        if (profile.quic().isLoopback() && profile.api().isLoopback() || !mayHaveNames(book, book.machine())) {
+    private Future<?> certify(SwarmBook book, OtherPages others, boolean makesAuthority) {
+        if (profile.quic().isLoopback() && profile.api().isLoopback() || !OtherPages.maySeeText(book, book.machine())) {
+            held = SwarmCertificates.Held.NOTHING;
             return Future.succeededFuture();
         }
         int generation = profile.api().authority();
@@ -230,7 +226,7 @@ public final class Entrance implements OwnOrigins {
         return task.timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS).transform(_ -> Future.succeededFuture());
     }
 
-    private Future<?> fetch(SwarmBook book, Neighbours others, NodeId signer, Authority.Id offered) {
+    private Future<?> fetch(SwarmBook book, OtherPages others, NodeId signer, Authority.Id offered) {
         return vertx.executeBlocking(
                         () -> Optional.ofNullable(certificates(book).wish(offered, book.isAdministrator())))
                 .compose(wish -> wish.isEmpty()
@@ -246,7 +242,7 @@ public final class Entrance implements OwnOrigins {
     }
 
     private Future<String> grant(SwarmBook book, Local.MemberOrder order, String wish) {
-        return book.isAdministrator() && mayHaveNames(book, order.from())
+        return book.isAdministrator() && OtherPages.maySeeText(book, order.from())
                 ? vertx.executeBlocking(() ->
                         certificates(book).grant(wish, book.administrators().contains(order.from())))
                 : Future.failedFuture("this machine gives that one no certificate");
@@ -310,12 +306,12 @@ public final class Entrance implements OwnOrigins {
 
     private void publish() {
         SwarmNames names = hasPeople && machine != null ? SwarmNames.of(machine.book.owner()) : null;
-        Map<NodeId, PageCard> others = hasPeople && neighbours != null ? neighbours.cards() : Map.of();
+        Map<NodeId, PageCard> others = hasPeople && otherPages != null ? otherPages.cards() : Map.of();
         boolean isOpen = lan.address() != null && (!profile.api().isLoopback() || listeners.port(inLan(false)) > 0);
         var own = new PageCard(
                 lan.host(),
                 isOpen ? port : 0,
-                hasPeople && neighbours != null ? neighbours.number() : 0,
+                hasPeople && otherPages != null ? otherPages.number() : 0,
                 lan.isAnnounced() && held.server() != null ? listeners.port(inLan(true)) : 0,
                 namedOrigin(),
                 held.signs());
@@ -354,7 +350,7 @@ public final class Entrance implements OwnOrigins {
                         && lan.isAnnounced()
                         && !keys.hasAny()
                         && machine != null
-                        && mayHaveNames(machine.book, machine.book.machine())
+                        && OtherPages.maySeeText(machine.book, machine.book.machine())
                 ? "This machine has no certificate for HTTPS yet. It gets one from the administrator's machine at which people are added, once both run."
                 : null;
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.api.entrance;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import io.vertx.core.Vertx;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.Test;
@@ -130,11 +132,11 @@ final class EntranceTest {
         return owner;
     }
 
-    private Machine join(Machine owner, String name, int generation) throws IOException {
+    private Machine join(Machine owner, String name, int generation, boolean mayCoordinate) throws IOException {
         Path store = directory.resolve(name);
         QuicEndpoint guest = open(running.getFirst(), SwarmBook.machineKey(store), null);
         var wish = new Frame.Redeem(
-                new Administrator(owner.book).invite(Right.COMPUTE, BOUND, 1, true).ticket(), name, 1L << 40, true, List.of());
+                new Administrator(owner.book).invite(Right.COMPUTE, BOUND, 1, mayCoordinate).ticket(), name, 1L << 40, true, List.of());
         Frame answer = guest.connectAsGuest(owner.peers.bound())
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
@@ -150,8 +152,8 @@ final class EntranceTest {
     @Test
     void certificatesReachEveryMemberAndTheAuthorityOnlyAdministrators() throws Exception {
         Machine desk = found(false);
-        Machine attic = join(desk, "attic", 1);
-        Machine laptop = join(desk, "laptop", 2);
+        Machine attic = join(desk, "attic", 1, true);
+        Machine laptop = join(desk, "laptop", 2, true);
         assertNull(desk.bus.ask(Addresses.ENTRANCE, true).await().fingerprint());
         assertFalse(desk.hasAuthority(), "without people");
 
@@ -170,10 +172,11 @@ final class EntranceTest {
                 Stream.of(desk, laptop, attic).map(Machine::hasAuthority).toList());
     }
 
-    @Test
-    void aPrivateSwarmsMemberGetsNoCertificate() throws Exception {
-        Machine desk = found(true);
-        Machine attic = join(desk, "attic", 1);
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aMemberThatMustNotSeeTextGetsNoCertificate(boolean isPrivate) throws Exception {
+        Machine desk = found(isPrivate);
+        Machine attic = join(desk, "attic", 1, isPrivate);
         desk.addPerson();
         assertTrue(desk.hasAuthority());
         String key = Base64.getEncoder().encodeToString(Identity.create().publicKey());

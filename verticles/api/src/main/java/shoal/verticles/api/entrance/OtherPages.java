@@ -29,8 +29,8 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Exchanges {@link PageCard}s with the other members, and carries wishes for certificates to the administrators. One event loop. */
-final class Neighbours {
-    private static final Logger LOG = LoggerFactory.getLogger(Neighbours.class);
+final class OtherPages {
+    private static final Logger LOG = LoggerFactory.getLogger(OtherPages.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     private final Peers peers;
@@ -46,7 +46,7 @@ final class Neighbours {
 
     private PageCard own = PageCard.CLOSED;
 
-    Neighbours(Peers peers, SwarmBook book, Runnable onNews) {
+    OtherPages(Peers peers, SwarmBook book, Runnable onNews) {
         this.peers = peers;
         this.book = book;
         this.onNews = onNews;
@@ -63,17 +63,20 @@ final class Neighbours {
                 .map(Member::id);
     }
 
-    /** This machine's place among the members that have a page, from 1. */
-    int number() {
-        return withPage().toList().indexOf(book.machine()) + 1;
+    /** Only such a machine gets the names, or is gone on at. Any other would be sent text and keys that nobody meant for it. */
+    static boolean maySeeText(SwarmBook book, NodeId id) {
+        return book.roster().member(id).filter(member -> member.right() == Right.COORDINATE).isPresent();
     }
 
-    /** The other members' cards, in the roster's order. There are none in a private swarm, whose members must not be sent people's text. */
+    /** This machine's place among those, from 1; 0 if it is none of them. */
+    int number() {
+        return withPage().filter(id -> maySeeText(book, id)).toList().indexOf(book.machine()) + 1;
+    }
+
+    /** The cards of the others among them, in the roster's order. */
     Map<NodeId, PageCard> cards() {
         var all = new LinkedHashMap<NodeId, PageCard>();
-        withPage()
-                .filter(id -> cards.containsKey(id) && !book.roster().charter().isPrivate())
-                .forEach(id -> all.put(id, cards.get(id)));
+        withPage().filter(id -> cards.containsKey(id) && maySeeText(book, id)).forEach(id -> all.put(id, cards.get(id)));
         return all;
     }
 
