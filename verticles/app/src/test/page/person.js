@@ -8,7 +8,6 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { chromium, devices } from "playwright-core";
 
-const END_OF_TURN = 2;
 const [executablePath, link, fingerprint] = process.argv.slice(2);
 const trusted = `${homedir()}/.pki/nssdb`;
 mkdirSync(trusted, { recursive: true });
@@ -28,7 +27,7 @@ async function open() {
           ? send(address, { ...options, body: JSON.stringify({ ...JSON.parse(String(options?.body)), ...steering }) })
           : send(address, options);
     },
-    { temperature: 0, max_tokens: 120, logit_bias: { [END_OF_TURN]: -100 } },
+    { temperature: 0, grammar: "root ::= [a-zA-Z .,]{500}" }, // The answer must outlast the cut.
   );
   await page.goto(link);
   return { browser, page };

@@ -40,7 +40,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
 
     /** It blocks until the port is bound. */
     public static OwnTracker start(Vertx vertx, Profile profile) throws IOException {
-        return start(vertx, profile, new ServerKeys(profile.api()).follow(vertx).requireSound());
+        return start(vertx, profile, new ServerKeys(profile.api()).strict(true).follow(vertx));
     }
 
     static OwnTracker start(Vertx vertx, Profile profile, ServerKeys keys) throws IOException {

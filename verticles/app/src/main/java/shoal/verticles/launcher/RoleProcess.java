@@ -382,10 +382,8 @@ public final class RoleProcess {
         if (parts.isMachine() && parts.isRendezvous()) {
             bus.answerLocally(Addresses.MODEL_LINK, this::linkOf);
         }
-        ServerKeys keys = new ServerKeys(profile.api()).follow(quic.vertx());
-        if (!parts.isMachine()) {
-            keys.requireSound(); // A machine starts all the same, and tells the trouble with its page.
-        }
+        // A machine starts also with a certificate that it cannot use, and tells that with its page's address.
+        ServerKeys keys = new ServerKeys(profile.api()).strict(!parts.isMachine()).follow(quic.vertx());
         OwnTracker own = parts.isRendezvous() && profile.tracker().enabled()
                 ? OwnTracker.start(quic.vertx(), profile, keys)
                 : null;

@@ -50,10 +50,10 @@ final class Home implements AutoCloseable {
         return start(machine, command(machine, words));
     }
 
-    /** Runs a command in a terminal, and returns what that was sent. */
-    String inTerminal(String machine, String... words) throws IOException, InterruptedException {
+    /** Starts a command in a terminal. */
+    Program.Running inTerminal(String machine, String... words) {
         String quoted = command(machine, List.of(words)).stream().collect(Collectors.joining("' '", "'", "'"));
-        return network.run(machine, "script -qec \"stty cols 120 rows 50; " + quoted + "\" /dev/null </dev/null");
+        return start(machine, List.of("script", "-qec", "stty cols 120 rows 50; " + quoted, "/dev/null"));
     }
 
     private List<String> command(String machine, List<String> words) {

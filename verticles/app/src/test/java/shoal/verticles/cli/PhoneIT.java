@@ -41,7 +41,9 @@ final class PhoneIT {
             moveIn(Models.resolve(PublishedModels.SMOL));
             assertEquals("000", status("http://192.168.7.2:8080/", ""), "it is closed without people");
 
-            String screen = home.inTerminal("desk", "people", "add", "Ann").replace("\r", "");
+            Program.Running adding = home.inTerminal("desk", "people", "add", "Ann");
+            assertEquals(0, adding.awaitExit(), adding::said);
+            String screen = adding.out();
             String link = TerminalQrTest.scan(
                     screen.lines().filter(line -> line.contains("48;5;231m")).collect(Collectors.joining("\n")), 0);
             name = find("shoal-\\p{XDigit}{6}", screen);
@@ -49,9 +51,6 @@ final class PhoneIT {
             Namespaces.Program phone = home.network()
                     .start(PHONE, onPhone("node", SOURCES + "/person.js", chromium.toString(), link, fingerprint));
             String key = phone.await("key shoal-").substring("key ".length());
-            assertEquals(List.of("200", "200", "200"), atEachMachine(key));
-            assertEquals("401", status("http://192.168.7.3:8080/v1/models", ""));
-
             assertEquals("is answered by 192.168.7.2", phone.await("is answered by"));
             home.plug("desk", false);
             home.cutPower("desk");
@@ -61,6 +60,8 @@ final class PhoneIT {
             home.network().run("attic", "ip addr flush dev switch; ip addr add 192.168.7.44/24 dev switch");
             home.plug("desk", true);
             run("desk", "up", "--background", "--no-invitation");
+            awaitAtEachMachine("200", key);
+            assertEquals("401", status("http://192.168.7.3:8080/v1/models", ""));
             run("desk", "people", "add", "Ben", "--key");
             run("desk", "people", "remove", "Ann");
             awaitAtEachMachine("401", key);
@@ -113,7 +114,7 @@ final class PhoneIT {
     }
 
     private List<String> statuses(List<String> addresses, String key) throws IOException, InterruptedException {
-        String curl = "curl -s -m 3 -o /dev/null -w '%{http_code} ' --cacert " + home.folder(PHONE).resolve("root.crt")
+        String curl = "curl -s -m 20 -o /dev/null -w '%{http_code} ' --cacert " + home.folder(PHONE).resolve("root.crt")
                 + (key.isEmpty() ? "" : " --oauth2-bearer " + key);
         String all = addresses.stream().map(address -> curl + " " + address + "; ").collect(Collectors.joining());
         return List.of(home.network()

@@ -47,6 +47,7 @@ public final class ServerKeys {
     private volatile @Nullable KeyedChain named;
     private volatile @Nullable String trouble;
     private List<String> texts = List.of();
+    private boolean isStrict;
 
     public ServerKeys(Profile.Api settings) {
         this.settings = settings;
@@ -63,11 +64,9 @@ public final class ServerKeys {
         return this;
     }
 
-    /** For a process that should not start with files that it cannot use. */
-    public ServerKeys requireSound() {
-        if (named == null && trouble instanceof String why) {
-            throw new ProfileException(why);
-        }
+    /** Makes {@link #follow} throw a {@link ProfileException} for files that it cannot use at the start. */
+    public ServerKeys strict(boolean wanted) {
+        isStrict = wanted;
         return this;
     }
 
@@ -85,6 +84,9 @@ public final class ServerKeys {
                                     : String.valueOf(unusable.getMessage()).replaceFirst("\\.$", ""))
                     + ". Name the whole chain there, and its key in api.certKeyFile, both as PEM."
                     + (before == null ? "" : " The certificate from before is still served.");
+        }
+        if (isStrict && named == null && found != null) {
+            throw new ProfileException(found);
         }
         boolean isNews = !Objects.equals(found, trouble);
         trouble = found;

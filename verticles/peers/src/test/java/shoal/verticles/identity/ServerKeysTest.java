@@ -111,7 +111,7 @@ final class ServerKeysTest {
 
         keys.reread(Instant.now().plus(Duration.ofDays(91)));
         assertTrue(keys.trouble().contains("has expired"), keys.trouble());
-        assertThrows(ProfileException.class, keys("fullchain.pem", "none.pem")::requireSound);
+        assertThrows(ProfileException.class, () -> keys("fullchain.pem", "none.pem").strict(true).follow(vertx));
     }
 
     private void link(String name, String target) throws IOException {
