@@ -383,7 +383,8 @@ public final class RoleProcess {
             bus.answerLocally(Addresses.MODEL_LINK, this::linkOf);
         }
         // A machine starts also with a certificate that it cannot use, and tells that with its page's address.
-        ServerKeys keys = new ServerKeys(profile.api()).strict(!parts.isMachine()).follow(quic.vertx());
+        ServerKeys keys =
+                new ServerKeys(profile.api()).strict(!parts.isMachine()).follow(quic.vertx());
         OwnTracker own = parts.isRendezvous() && profile.tracker().enabled()
                 ? OwnTracker.start(quic.vertx(), profile, keys)
                 : null;

@@ -162,8 +162,7 @@ record RoleVerticles(
     }
 
     /** The HTTP server of a coordinator, or of a machine that may ask; it starts last. */
-    @Nullable
-    ApiVerticle api(OwnCoordinators own, ServerKeys keys) {
+    @Nullable ApiVerticle api(OwnCoordinators own, ServerKeys keys) {
         return !parts.servesApi() || !profile.api().enabled()
                 ? null
                 : new ApiVerticle(quic, bus, profile, apiKey())

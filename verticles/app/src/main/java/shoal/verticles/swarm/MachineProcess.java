@@ -212,8 +212,7 @@ final class MachineProcess implements AutoCloseable {
     }
 
     /** The page's address for this machine's programs, or null on a machine that may not ask. */
-    @Nullable
-    String page() {
+    @Nullable String page() {
         String api = started().api();
         return api == null
                 ? null

@@ -1,11 +1,11 @@
 package shoal.verticles.cli;
 
-import java.util.stream.Collectors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.verticles.lan.Namespaces;
 

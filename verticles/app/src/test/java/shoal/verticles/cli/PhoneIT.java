@@ -1,24 +1,24 @@
 package shoal.verticles.cli;
 
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Tag;
-import java.util.stream.Stream;
-import java.util.regex.Pattern;
-import java.nio.file.Path;
-import shoal.verticles.lan.Namespaces;
-import shoal.verticles.cli.files.Models;
-import java.util.regex.Matcher;
-import java.util.List;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.util.stream.Collectors;
-import java.util.concurrent.atomic.AtomicReference;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.common.TerminalQrTest;
+import shoal.verticles.cli.files.Models;
+import shoal.verticles.lan.Namespaces;
 
 /** Chromium at a phone's size, with its own network, Avahi and certificate checks, uses a swarm of three machines. */
 @Tag("slow")
@@ -91,7 +91,8 @@ final class PhoneIT {
         String ownCopy = "--set=store.lookIn=" + model.getParent(); // A spare's download gives way on a busy computer.
         Program.Running laptop = home.shoal("laptop", List.of("join", invitation, "--name=laptop", ownCopy));
         laptop.awaitLine("joined");
-        home.shoal("attic", List.of("join", invitation, "--name=attic", ownCopy)).awaitLine("joined");
+        home.shoal("attic", List.of("join", invitation, "--name=attic", ownCopy))
+                .awaitLine("joined");
         laptop.awaitLine("the whole model is here");
     }
 
@@ -114,9 +115,10 @@ final class PhoneIT {
     }
 
     private List<String> statuses(List<String> addresses, String key) throws IOException, InterruptedException {
-        String curl = "curl -s -m 20 -o /dev/null -w '%{http_code} ' --cacert " + home.folder(PHONE).resolve("root.crt")
-                + (key.isEmpty() ? "" : " --oauth2-bearer " + key);
-        String all = addresses.stream().map(address -> curl + " " + address + "; ").collect(Collectors.joining());
+        String curl = "curl -s -m 20 -o /dev/null -w '%{http_code} ' --cacert "
+                + home.folder(PHONE).resolve("root.crt") + (key.isEmpty() ? "" : " --oauth2-bearer " + key);
+        String all =
+                addresses.stream().map(address -> curl + " " + address + "; ").collect(Collectors.joining());
         return List.of(home.network()
                 .run(PHONE, String.join(" ", onPhone("sh", "-c", "\"" + all + "true\"")))
                 .split(" "));

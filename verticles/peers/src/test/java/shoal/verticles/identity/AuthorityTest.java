@@ -1,31 +1,32 @@
 package shoal.verticles.identity;
 
-import java.security.cert.X509Certificate;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.Set;
-import java.nio.file.Path;
-import org.junit.jupiter.params.ParameterizedTest;
-import shoal.codec.base.MalformedException;
-import java.util.List;
-import java.time.Instant;
-import java.io.IOException;
-import java.security.GeneralSecurityException;
-import java.nio.file.Files;
-import java.time.Duration;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
 import java.security.cert.CertPathValidator;
 import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.PKIXParameters;
 import java.security.cert.TrustAnchor;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
 import org.bouncycastle.asn1.x509.GeneralName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.MalformedException;
 
 final class AuthorityTest {
     private static final SwarmNames NAMES = new SwarmNames("shoal-12ab34");
@@ -56,7 +57,8 @@ final class AuthorityTest {
         for (int i = 0; i < chain.size(); i++) {
             Files.writeString(folder.resolve(i + ".pem"), Identity.Pem.write(chain.get(i)));
         }
-        String said = new OpenSsl(folder).run("verify -x509_strict -purpose sslserver -CAfile 2.pem -untrusted 1.pem 0.pem");
+        String said =
+                new OpenSsl(folder).run("verify -x509_strict -purpose sslserver -CAfile 2.pem -untrusted 1.pem 0.pem");
         assertTrue(said.contains(holds ? "0.pem: OK" : "subtree violation"), said);
     }
 

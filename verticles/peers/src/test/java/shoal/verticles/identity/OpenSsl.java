@@ -1,11 +1,13 @@
 package shoal.verticles.identity;
 
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import shoal.verticles.lan.Namespaces;
-import java.io.IOException;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
 /** The program openssl, as a maker and a verifier of certificates that nobody here wrote. */
 public record OpenSsl(Path folder) {
     /** Returns what it printed, followed by its exit code. */

@@ -1,33 +1,34 @@
 package shoal.verticles.identity;
 
-import io.vertx.core.Vertx;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import javax.net.ssl.SSLContext;
-import shoal.verticles.config.ProfileReader;
-import shoal.verticles.config.ProfileException;
-import java.nio.file.Path;
-import org.junit.jupiter.params.ParameterizedTest;
-import shoal.codec.base.MalformedException;
-import java.util.List;
-import java.security.KeyStore;
-import java.time.InstantSource;
-import java.time.Instant;
-import java.io.IOException;
-import io.vertx.core.http.HttpServerOptions;
-import java.nio.file.Files;
-import org.junit.jupiter.api.extension.ExtendWith;
-import java.time.Duration;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.http.HttpServerOptions;
 import io.vertx.junit5.VertxExtension;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyStore;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
 import javax.net.ssl.SNIHostName;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.MalformedException;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
 
 @ExtendWith(VertxExtension.class)
 final class ServerKeysTest {
@@ -56,7 +57,8 @@ final class ServerKeysTest {
     private static void shakeHands(int port, String name, String trustedPem) throws Exception {
         KeyStore trusted = KeyStore.getInstance("JKS");
         trusted.load(null, null);
-        trusted.setCertificateEntry("root", KeyedChain.certificatesIn(trustedPem).getLast());
+        trusted.setCertificateEntry(
+                "root", KeyedChain.certificatesIn(trustedPem).getLast());
         var trust = TrustManagerFactory.getInstance("PKIX");
         trust.init(trusted);
         SSLContext client = SSLContext.getInstance("TLS");
@@ -111,7 +113,9 @@ final class ServerKeysTest {
 
         keys.reread(Instant.now().plus(Duration.ofDays(91)));
         assertTrue(keys.trouble().contains("has expired"), keys.trouble());
-        assertThrows(ProfileException.class, () -> keys("fullchain.pem", "none.pem").strict(true).follow(vertx));
+        assertThrows(
+                ProfileException.class,
+                () -> keys("fullchain.pem", "none.pem").strict(true).follow(vertx));
     }
 
     private void link(String name, String target) throws IOException {
@@ -121,7 +125,8 @@ final class ServerKeysTest {
 
     @Test
     void aChainIsReadHoweverItWasSavedButNeverInPart() {
-        KeyedChain signer = Authority.make(new SwarmNames("shoal-12ab34"), 1, Instant.now()).signer();
+        KeyedChain signer =
+                Authority.make(new SwarmNames("shoal-12ab34"), 1, Instant.now()).signer();
         String key = Identity.Pem.key(signer.key());
         String chain = KeyedChain.pem(signer.chain());
         for (String saved : List.of(

@@ -1,17 +1,8 @@
 package shoal.verticles.lan;
 
-import java.util.TreeMap;
-import org.junit.jupiter.api.Test;
-import java.util.Random;
-import java.util.Map;
-import java.util.List;
-import java.net.InetSocketAddress;
-import java.net.InetAddress;
-import shoal.codec.wire.Frame;
-import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -20,6 +11,16 @@ import io.netty.handler.codec.dns.DnsRawRecord;
 import io.netty.handler.codec.dns.DnsRecordDecoder;
 import io.netty.handler.codec.dns.DnsRecordEncoder;
 import io.netty.handler.codec.dns.DnsRecordType;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import shoal.codec.wire.Frame;
 
 /** Three machines on one link, in virtual time. Netty writes the questions and reads the answers. */
 final class NameAnswersTest {
@@ -49,7 +50,8 @@ final class NameAnswersTest {
     }
 
     private static ByteBuffer question(String name, DnsRecordType type) throws Exception {
-        ByteBuf out = Unpooled.buffer().writeShort(77).writeShort(0).writeShort(1).writeZero(6);
+        ByteBuf out =
+                Unpooled.buffer().writeShort(77).writeShort(0).writeShort(1).writeZero(6);
         DnsRecordEncoder.DEFAULT.encodeQuestion(new DefaultDnsQuestion(name, type), out);
         return out.nioBuffer();
     }
@@ -75,7 +77,8 @@ final class NameAnswersTest {
         var text = new StringBuilder(in.getShort(0) == 0 ? "" : ", id " + in.getShort(0));
         in.skipBytes(12);
         for (int i = 0; i < in.getShort(4); i++) {
-            text.append(", about ").append(DnsRecordDecoder.DEFAULT.decodeQuestion(in).name());
+            text.append(", about ")
+                    .append(DnsRecordDecoder.DEFAULT.decodeQuestion(in).name());
         }
         for (int i = 0; i < in.getShort(6) + in.getShort(10); i++) {
             DnsRawRecord record = DnsRecordDecoder.DEFAULT.decodeRecord(in);
@@ -151,13 +154,17 @@ final class NameAnswersTest {
         var random = new Random(1);
         ByteBuffer query = question("s.local", DnsRecordType.A);
         NameAnswers machine = living.get(1);
-        ByteBuffer answer = machine.handle(new NameAnswers.Packet(PHONE, query), 0).getFirst().bytes();
+        ByteBuffer answer = machine.handle(new NameAnswers.Packet(PHONE, query), 0)
+                .getFirst()
+                .bytes();
         for (int i = 0; i < 20_000; i++) {
             byte[] bytes = Frame.copy(i % 2 == 0 ? query : answer);
             bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
             bytes[random.nextInt(bytes.length)] = (byte) (i % 3 == 0 ? 0xc0 : random.nextInt(16));
             var damaged = ByteBuffer.wrap(bytes, 0, i % 5 == 0 ? random.nextInt(bytes.length) : bytes.length);
-            assertTrue(machine.handle(new NameAnswers.Packet(PHONE, damaged), i * SECOND).size() <= 2);
+            assertTrue(machine.handle(new NameAnswers.Packet(PHONE, damaged), i * SECOND)
+                            .size()
+                    <= 2);
         }
     }
 }

@@ -65,7 +65,10 @@ final class OtherPages {
 
     /** Only such a machine gets the names, or is gone on at. Any other would be sent text and keys that nobody meant for it. */
     static boolean maySeeText(SwarmBook book, NodeId id) {
-        return book.roster().member(id).filter(member -> member.right() == Right.COORDINATE).isPresent();
+        return book.roster()
+                .member(id)
+                .filter(member -> member.right() == Right.COORDINATE)
+                .isPresent();
     }
 
     /** This machine's place among those, from 1; 0 if it is none of them. */
@@ -76,7 +79,9 @@ final class OtherPages {
     /** The cards of the others among them, in the roster's order. */
     Map<NodeId, PageCard> cards() {
         var all = new LinkedHashMap<NodeId, PageCard>();
-        withPage().filter(id -> cards.containsKey(id) && maySeeText(book, id)).forEach(id -> all.put(id, cards.get(id)));
+        withPage()
+                .filter(id -> cards.containsKey(id) && maySeeText(book, id))
+                .forEach(id -> all.put(id, cards.get(id)));
         return all;
     }
 

@@ -1,12 +1,12 @@
 package shoal.verticles.api.entrance;
 
-import shoal.verticles.api.http.OwnOrigins;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.verticles.api.http.OwnOrigins;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.KeyedChain;
 import shoal.verticles.identity.SwarmNames;
@@ -24,7 +24,8 @@ record SwarmOrigins(
         Map<NodeId, PageCard> others,
         @Nullable SwarmNames names,
         @Nullable KeyedChain named,
-        @Nullable String root) implements OwnOrigins {
+        @Nullable String root)
+        implements OwnOrigins {
 
     @Override
     public boolean hasHost(String host) {

@@ -1,61 +1,62 @@
 package shoal.verticles.api.entrance;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.vertx.core.Vertx;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.identity.SwarmNames;
-import shoal.verticles.membership.SwarmBook;
-import shoal.codec.wire.StreamKind;
-import java.util.stream.Stream;
-import java.nio.charset.StandardCharsets;
-import java.util.Set;
-import shoal.verticles.identity.ServerKeys;
-import java.util.concurrent.Semaphore;
-import io.vertx.ext.web.Router;
-import shoal.codec.wire.Role;
-import shoal.codec.wire.Right;
-import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.config.ProfileReader;
-import shoal.verticles.config.Profile;
-import java.util.function.Predicate;
-import shoal.verticles.membership.PeopleKeys;
-import shoal.verticles.peer.PeerRefusedException;
-import java.nio.file.Path;
-import shoal.verticles.membership.MembershipVerticle;
-import java.util.Map;
-import shoal.codec.base.MalformedException;
-import shoal.verticles.bus.Local;
-import java.util.List;
-import java.net.InetAddress;
-import shoal.verticles.identity.Identity;
-import java.io.IOException;
-import io.vertx.core.http.HttpServerRequest;
-import shoal.codec.wire.Frame;
-import java.nio.file.Files;
-import shoal.codec.base.Endpoint;
-import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
-import shoal.verticles.bus.CommandBus;
-import java.util.stream.Collectors;
-import shoal.codec.member.Charter;
-import java.util.Base64;
-import java.util.ArrayList;
-import org.junit.jupiter.api.AfterEach;
-import shoal.verticles.peer.Admission;
-import shoal.verticles.membership.Administrator;
-import shoal.verticles.bus.Addresses;
-import shoal.verticles.api.http.Access;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServer;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.ext.web.Router;
+import java.io.IOException;
+import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.MalformedException;
+import shoal.codec.member.Charter;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.api.http.Access;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.ServerKeys;
+import shoal.verticles.identity.SwarmNames;
+import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.MembershipVerticle;
+import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.quic.QuicEndpoint;
 
 /** Machines with real stores and connections, all on loopback. PhoneIT has them in a network. */
 @Timeout(120)
@@ -105,7 +106,14 @@ final class EntranceTest {
 
     private static QuicEndpoint open(Vertx vertx, Identity key, Admission admission) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "shoal", null, "test", QuicEndpoint.PROTOCOL, admission);
+                new Endpoint("127.0.0.1", 0),
+                List.of(),
+                Role.NODE,
+                "shoal",
+                null,
+                "test",
+                QuicEndpoint.PROTOCOL,
+                admission);
         return QuicEndpoint.open(vertx, key, settings).await();
     }
 
@@ -119,7 +127,8 @@ final class EntranceTest {
                 .set("api.authority=" + generation)
                 .read();
         var keys = new ServerKeys(profile.api());
-        var entrance = new Entrance(peers, bus, profile, keys, new Entrance.Machine(book, InetAddress::getLoopbackAddress));
+        var entrance =
+                new Entrance(peers, bus, profile, keys, new Entrance.Machine(book, InetAddress::getLoopbackAddress));
         vertx.deployVerticle(new MembershipVerticle(peers, bus, book)).await();
         vertx.deployVerticle(_ -> entrance.start(_ -> {}, 8080)).await();
         return new Machine(book, peers, bus, keys);
@@ -136,7 +145,13 @@ final class EntranceTest {
         Path store = directory.resolve(name);
         QuicEndpoint guest = open(running.getFirst(), SwarmBook.machineKey(store), null);
         var wish = new Frame.Redeem(
-                new Administrator(owner.book).invite(Right.COMPUTE, BOUND, 1, mayCoordinate).ticket(), name, 1L << 40, true, List.of());
+                new Administrator(owner.book)
+                        .invite(Right.COMPUTE, BOUND, 1, mayCoordinate)
+                        .ticket(),
+                name,
+                1L << 40,
+                true,
+                List.of());
         Frame answer = guest.connectAsGuest(owner.peers.bound())
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
@@ -146,7 +161,10 @@ final class EntranceTest {
 
     private static Frame wish(Machine from, Machine to, String wish) {
         var order = new Frame.Order(PageCard.CLOSED.toOrder().put("wish", wish).toString());
-        return from.peers.connect(to.book.machine()).compose(peer -> peer.ask(StreamKind.MEMBERS, order, BOUND)).await();
+        return from.peers
+                .connect(to.book.machine())
+                .compose(peer -> peer.ask(StreamKind.MEMBERS, order, BOUND))
+                .await();
     }
 
     @Test
@@ -187,7 +205,10 @@ final class EntranceTest {
     @Test
     void httpsTakesTheNextFreePortAndClosingEndsConnections() throws Exception {
         var asked = new CompletableFuture<HttpServerRequest>();
-        var listeners = new Listeners(vertx(), asked::complete, new ServerKeys(new ProfileReader().read().api()));
+        var listeners = new Listeners(
+                vertx(),
+                asked::complete,
+                new ServerKeys(new ProfileReader().read().api()));
         try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             var secure = new Listeners.Place("127.0.0.1", taken.getLocalPort(), true);
             var blocked = new Listeners.Place("127.0.0.1", taken.getLocalPort(), false);
@@ -227,7 +248,10 @@ final class EntranceTest {
         var access = new Access(new ProfileReader().read().api(), known);
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin).handler(request -> request.end());
-        HttpServer server = vertx.createHttpServer().requestHandler(router).listen(0, "127.0.0.1").await();
+        HttpServer server = vertx.createHttpServer()
+                .requestHandler(router)
+                .listen(0, "127.0.0.1")
+                .await();
         for (String row : List.of(
                 "192.168.7.2 http://192.168.7.3:8080 true",
                 "shoal-12ab34-1.local https://shoal-12ab34.local:8443 true",
@@ -238,10 +262,12 @@ final class EntranceTest {
             String[] parts = row.split(" ");
             try (var client = new Socket("127.0.0.1", server.actualPort())) {
                 client.getOutputStream()
-                        .write(("OPTIONS / HTTP/1.1\r\nConnection: close\r\nHost: " + parts[0] + "\r\nOrigin: " + parts[1] + "\r\n\r\n")
+                        .write(("OPTIONS / HTTP/1.1\r\nConnection: close\r\nHost: " + parts[0] + "\r\nOrigin: "
+                                        + parts[1] + "\r\n\r\n")
                                 .getBytes(StandardCharsets.US_ASCII));
                 String answer = new String(client.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
-                assertEquals(parts[2], String.valueOf(answer.contains("Allow-Origin") && answer.contains("DELETE")), row);
+                assertEquals(
+                        parts[2], String.valueOf(answer.contains("Allow-Origin") && answer.contains("DELETE")), row);
             }
         }
     }

@@ -1,12 +1,13 @@
 package shoal.verticles.api.entrance;
 
-import java.util.stream.Stream;
-import shoal.verticles.config.ProfileReader;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.net.InetAddress;
-import java.io.IOException;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.config.ProfileReader;
 
 final class LanAddressTest {
     @ParameterizedTest
