@@ -73,8 +73,7 @@ public final class Administration {
      * own any more, so it takes back those that a machine which knows this has not got.
      */
     public Administration hear(SwarmRecords told, NodeId sender, NodeId self) {
-        boolean isOusted = !isAdministrator(sender)
-                && ended.stream().anyMatch(office -> office.machine().equals(sender));
+        boolean isOusted = !isAdministrator(sender) && wasAdministrator(sender);
         var taken = new SwarmRecords(
                 told.roster(),
                 told.acts().stream()
@@ -285,6 +284,10 @@ public final class Administration {
 
     public boolean isAdministrator(NodeId machine) {
         return administrators().stream().anyMatch(member -> member.id().equals(machine));
+    }
+
+    public boolean wasAdministrator(NodeId machine) {
+        return ended.stream().anyMatch(office -> office.machine().equals(machine));
     }
 
     /** Whether an office of this membership has ended, which is for good. */

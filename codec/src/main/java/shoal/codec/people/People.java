@@ -21,7 +21,8 @@ import shoal.codec.member.Member;
  * A swarm's people and their devices. Two versions {@linkplain #join join} to the same result in any order, and a removal wins over all
  * else.
  *
- * @param removed the ids of people and devices, which never come back
+ * @param removed the ids of people and devices, which never come back. An expired link is there with its bits flipped, which spares the
+ *     key that another administrator may have made of it
  */
 public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<Long> removed) {
     public static final People NONE = new People(Map.of(), Map.of(), Set.of());
@@ -37,7 +38,11 @@ public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<L
     public People {
         Set<Long> gone = Set.copyOf(removed);
         persons = without(persons, person -> gone.contains(person.id()));
-        devices = without(devices, device -> gone.contains(device.id()) || gone.contains(device.person()));
+        devices = without(
+                devices,
+                device -> gone.contains(device.id())
+                        || gone.contains(device.person())
+                        || !device.isKey() && gone.contains(~device.id()));
         removed = gone;
     }
 
@@ -95,7 +100,7 @@ public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<L
     public People withoutExpiredLinks(long nowSeconds) {
         return without(devices.values().stream()
                 .filter(device -> !device.isKey() && device.linkUntil() <= nowSeconds)
-                .map(Device::id)
+                .map(link -> ~link.id())
                 .toList());
     }
 

@@ -4,6 +4,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Signed;
@@ -11,7 +14,7 @@ import shoal.codec.member.Signer;
 
 /**
  * The signed lists of people that one machine holds. Each administrator signs all that it knows, so the people outlast the removal of
- * the one that added them, while that one's later lists count for nothing.
+ * the one that added them, while that one's later lists add nobody.
  */
 public final class PeopleLists {
     /** One key signs lists that do not cover each other only after a backup was restored, and unites them when it hears of it. */
@@ -43,18 +46,29 @@ public final class PeopleLists {
     }
 
     /**
-     * Keeps the newest lists of these administrators, of the own and the told ones. Returns this very object if that changes nothing.
+     * Keeps the newest lists of these administrators, of the own and the told ones. Of a former one's list only the removals count, until a
+     * present one has signed them. Returns this very object if that changes nothing.
      *
-     * @throws MalformedException if a list in an administrator's name is forged or damaged
+     * @param former whether told lists of that former administrator are taken. They must not come from itself
+     * @throws MalformedException if a list in such a name is forged or damaged
      */
-    public PeopleLists merge(List<Signed> told, Collection<NodeId> administrators) {
+    public PeopleLists merge(List<Signed> told, Collection<NodeId> administrators, Predicate<NodeId> former) {
         var kept = new ArrayList<>(entries);
-        kept.removeIf(entry -> !administrators.contains(entry.author));
         for (Signed list : told) {
-            if (administrators.contains(list.signer()) && kept.stream().noneMatch(own -> own.signed.equals(list))) {
+            if ((administrators.contains(list.signer()) || former.test(list.signer()))
+                    && kept.stream().noneMatch(own -> own.signed.equals(list))) {
                 open(list).ifPresent(entry -> add(kept, entry));
             }
         }
+        Set<Long> signedRemovals = kept.stream()
+                .filter(entry -> administrators.contains(entry.author))
+                .flatMap(entry -> entry.people.removed().stream())
+                .collect(Collectors.toSet());
+        kept.replaceAll(entry -> administrators.contains(entry.author)
+                ? entry
+                : new Entry(entry.signed, entry.author, People.NONE.without(entry.people.removed())));
+        kept.removeIf(
+                entry -> !administrators.contains(entry.author) && signedRemovals.containsAll(entry.people.removed()));
         return kept.equals(entries) ? this : new PeopleLists(swarm, List.copyOf(kept));
     }
 

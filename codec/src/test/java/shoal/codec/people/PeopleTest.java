@@ -51,7 +51,8 @@ final class PeopleTest {
                         .count());
         assertTrue(both.withTicket("one", 0).isEmpty(), "a key is no ticket");
         assertEquals(both, both.withoutExpiredLinks(200));
-        assertEquals(Map.of(), HOME.withoutExpiredLinks(200).devices());
+        assertEquals(Map.of(), HOME.withoutExpiredLinks(200).join(HOME).devices());
+        assertEquals(both.devices(), HOME.withoutExpiredLinks(200).join(both).devices(), "it was used elsewhere");
     }
 
     @Test
@@ -101,7 +102,7 @@ final class PeopleTest {
         for (int step = 0; step < 120; step++) {
             int at = random.nextInt(4);
             PeopleLists before = held.get(at);
-            PeopleLists next = before.merge(held.get(random.nextInt(4)).signed(), administrators);
+            PeopleLists next = before.merge(held.get(random.nextInt(4)).signed(), administrators, _ -> false);
             if (at < 2) {
                 long id = random.nextInt(12);
                 People known = next.people();
@@ -126,15 +127,20 @@ final class PeopleTest {
     @Test
     void onlyAdministratorsOfThisSwarmAreHeard() {
         List<Signed> told = new PeopleLists(7).signing(HOME, laptop).signed();
-        assertEquals(HOME, new PeopleLists(7).merge(told, List.of(laptop.id())).people());
         assertEquals(
-                People.NONE, new PeopleLists(7).merge(told, List.of(desk.id())).people());
+                HOME,
+                new PeopleLists(7).merge(told, List.of(laptop.id()), _ -> false).people());
         assertEquals(
                 People.NONE,
-                new PeopleLists(8).merge(told, List.of(laptop.id())).people());
+                new PeopleLists(7).merge(told, List.of(desk.id()), _ -> false).people());
+        assertEquals(
+                People.NONE,
+                new PeopleLists(8).merge(told, List.of(laptop.id()), _ -> false).people());
         Signed own = told.getFirst();
         var forged = new Signed(own.content(), ByteBuffer.wrap(desk.publicKey()), own.signature());
-        assertThrows(MalformedException.class, () -> new PeopleLists(7).merge(List.of(forged), List.of(desk.id())));
+        assertThrows(
+                MalformedException.class,
+                () -> new PeopleLists(7).merge(List.of(forged), List.of(desk.id()), _ -> false));
     }
 
     @Test
@@ -166,5 +172,21 @@ final class PeopleTest {
         assertTrue(guesses.isSlowed("thief", 0));
         assertFalse(guesses.isSlowed("thief", 700 * second));
         IntStream.range(0, 20).forEach(_ -> assertEquals(OptionalLong.of(0), guesses.delay("phone", "removed", 0)));
+    }
+
+    @Test
+    void aFormerAdministratorsRemovalsReachThePresentOnesAndItsAdditionsDoNot() {
+        List<NodeId> both = List.of(desk.id(), laptop.id());
+        List<NodeId> left = List.of(desk.id());
+        PeopleLists atDesk = new PeopleLists(7).signing(HOME, desk);
+        People changed = HOME.without(List.of(ANN.id())).with(new Person(9, "Eve", true, 0, 0));
+        PeopleLists atMember = atDesk.merge(
+                        new PeopleLists(7).signing(changed, laptop).signed(), both, _ -> false)
+                .merge(List.of(), left, _ -> false);
+        assertEquals(Map.of(), atMember.people().persons());
+        atDesk = atDesk.merge(atMember.signed(), left, laptop.id()::equals).signing(People.NONE, desk);
+        assertEquals(Map.of(), atDesk.people().persons());
+        assertEquals(
+                1, atMember.merge(atDesk.signed(), left, _ -> false).signed().size());
     }
 }

@@ -29,12 +29,15 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.MissingNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The swarm's people as this machine knows them. Reading and counting never block, and any thread may do them. */
 public final class PeopleBook {
     private static final Logger LOG = LoggerFactory.getLogger(PeopleBook.class);
     private static final int FORMAT = 1;
+    private static final String FILE = "people.json";
+    private static final String USAGE_FILE = "people-usage";
 
     private final SwarmBook book;
     private final Path file;
@@ -47,8 +50,8 @@ public final class PeopleBook {
 
     PeopleBook(SwarmBook book, Path store) throws IOException {
         this.book = book;
-        file = files(store).getFirst();
-        usageFile = files(store).getLast();
+        file = store.resolve(FILE);
+        usageFile = store.resolve(USAGE_FILE);
         lists = new PeopleLists(book.administration().signedRoster().owner().serial());
         hasHadPeople = Files.exists(file);
         try {
@@ -57,11 +60,12 @@ public final class PeopleBook {
                 if (json.path("format").asInt(0) > FORMAT) {
                     throw new IOException(file + " was written by a newer Shoal. Update Shoal on this machine.");
                 }
-                lists = lists.merge(listsIn(json), book.administrators());
+                lists = lists.merge(listsIn(json), book.administrators(), book.administration()::wasAdministrator);
             }
         } catch (JacksonException | IllegalArgumentException | MalformedException damaged) {
-            throw new IOException(
-                    file + " is damaged. Delete it: other members tell it again, or add the people again.", damaged);
+            LOG.warn(
+                    "{} is damaged, so no person's key holds until another member tells them. Else add the people again",
+                    file);
         }
         try {
             hearUsage(Files.readAllBytes(usageFile), null);
@@ -70,13 +74,11 @@ public final class PeopleBook {
         }
     }
 
-    private static List<Path> files(Path store) {
-        return List.of(store.resolve("people.json"), store.resolve("people-usage"));
-    }
-
-    static void delete(Path store) throws IOException {
-        for (Path each : files(store)) {
-            Files.deleteIfExists(each);
+    /** For a machine that leaves its swarm or begins another. It goes on asking for keys, since a tunnel may still lead to it. */
+    static void forget(Path store) throws IOException {
+        Files.deleteIfExists(store.resolve(USAGE_FILE));
+        if (Files.exists(store.resolve(FILE))) {
+            write(store.resolve(FILE), new PeopleLists(0));
         }
     }
 
@@ -108,12 +110,20 @@ public final class PeopleBook {
         hold(next);
     }
 
-    /** Takes up another machine's {@link #toJson}, or with an empty object follows a change of the administrators. It blocks. */
-    synchronized void hear(JsonNode told) {
+    /** Follows a change of the administrators. It blocks. */
+    void reconsider() {
+        hear(MissingNode.getInstance(), book.machine());
+    }
+
+    /** Takes up another machine's {@link #toJson}. It blocks. */
+    synchronized void hear(JsonNode told, NodeId teller) {
         if (book.right() == Right.GUEST) {
             return;
         }
-        PeopleLists next = lists.merge(listsIn(told), book.administrators());
+        PeopleLists next = lists.merge(
+                listsIn(told),
+                book.administrators(),
+                author -> !author.equals(teller) && book.administration().wasAdministrator(author));
         if (book.isAdministrator() && !next.people().equals(People.NONE)) {
             next = next.signing(People.NONE, book.key());
         }
@@ -128,12 +138,16 @@ public final class PeopleBook {
 
     private void write(PeopleLists next) throws IOException {
         if (!next.equals(lists)) {
-            AtomicFile.write(
-                    file,
-                    toJson(next).put("format", FORMAT).toPrettyString() + "\n",
-                    AtomicFile.Option.DURABLE,
-                    AtomicFile.Option.OWNER_ONLY);
+            write(file, next);
         }
+    }
+
+    private static void write(Path file, PeopleLists lists) throws IOException {
+        AtomicFile.write(
+                file,
+                toJson(lists).put("format", FORMAT).toPrettyString() + "\n",
+                AtomicFile.Option.DURABLE,
+                AtomicFile.Option.OWNER_ONLY);
     }
 
     private void hold(PeopleLists next) {

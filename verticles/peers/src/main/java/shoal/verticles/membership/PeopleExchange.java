@@ -119,7 +119,7 @@ final class PeopleExchange {
 
     /** A member that only asks may tell of its own use alone. */
     private void hear(PeerConnection peer, JsonNode told) {
-        people.hear(told);
+        people.hear(told, peer.id());
         if (told.has("usage")) {
             people.hearUsage(
                     Base64.getDecoder().decode(told.path("usage").asString("")),
@@ -169,7 +169,11 @@ final class PeopleExchange {
         return Future.any(calls)
                 .compose(_ ->
                         calls.stream().filter(Future::succeeded).findFirst().orElseThrow())
-                .compose(peer -> ask(peer, wish.deepCopy().setAll(people.toJson())))
+                .compose(peer -> ask(peer, wish.deepCopy().setAll(people.toJson()))
+                        .compose(told -> peers.vertx().executeBlocking(() -> {
+                            people.hear(told, peer.id());
+                            return ((ObjectNode) told).retain("key", "name");
+                        })))
                 .recover(
                         failure -> Future.failedFuture(
                                 failure instanceof PeerRefusedException refused
@@ -177,10 +181,6 @@ final class PeopleExchange {
                                         ? PeopleKeys.invalidLink()
                                         : new CommandException(
                                                 ErrorCode.NOT_READY,
-                                                "the machine that made this link does not answer. Switch it on, and open the link again.")))
-                .compose(told -> peers.vertx().executeBlocking(() -> {
-                    people.hear(told);
-                    return ((ObjectNode) told).retain("key", "name");
-                }));
+                                                "the machine that made this link does not answer. Switch it on, and open the link again.")));
     }
 }

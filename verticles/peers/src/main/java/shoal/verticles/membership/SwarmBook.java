@@ -33,7 +33,6 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
-import tools.jackson.databind.node.MissingNode;
 
 /**
  * A machine's membership and the newest roster that it knows, shared by its verticles. Reading never blocks; what changes
@@ -159,7 +158,7 @@ public final class SwarmBook {
     }
 
     private static SwarmBook keep(Path store, SwarmFile file) throws IOException {
-        PeopleBook.delete(store); // They may be another swarm's.
+        PeopleBook.forget(store); // They may be another swarm's.
         var book = new SwarmBook(store, file);
         file.write(store);
         return book;
@@ -407,7 +406,7 @@ public final class SwarmBook {
         boolean isNews = !next.equals(administration);
         administration = next;
         if (isNews) {
-            people.hear(MissingNode.getInstance());
+            people.reconsider();
             listeners.forEach(Runnable::run);
         }
     }
@@ -417,7 +416,7 @@ public final class SwarmBook {
         Files.deleteIfExists(SwarmFile.in(store));
         Files.deleteIfExists(ModelBook.file(store));
         ended = true;
-        PeopleBook.delete(store);
+        PeopleBook.forget(store);
         SwarmCertificates.forget(store);
         listeners.forEach(Runnable::run);
     }

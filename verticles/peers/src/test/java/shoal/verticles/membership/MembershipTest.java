@@ -400,7 +400,7 @@ final class MembershipTest {
         String thiefs = add(attic, "Eve", true);
         cellar.await(takes(anns)
                 .and(book -> book.roster().member(attic.book.machine()).isEmpty()));
-        cellar.book.people().hear(attic.book.people().toJson());
+        cellar.book.people().hear(attic.book.people().toJson(), owner.book.machine());
         assertFalse(takes(thiefs).test(cellar.book));
     }
 
@@ -438,5 +438,16 @@ final class MembershipTest {
                         .orElseThrow()
                         .people()
                         .tokensToday(ann));
+    }
+
+    @Test
+    void aMachineThatHasLostItsPeopleStillAsksForKeys() throws IOException {
+        Path store = directory.resolve("alone");
+        new PeopleKeys(SwarmBook.found(store, CHARTER, "alone").people())
+                .add("Ann", PeopleKeys.Rights.UNCHANGED, "", true);
+        PeopleBook anew = SwarmBook.found(store, CHARTER, "alone").people();
+        assertEquals(List.of(false, true), List.of(anew.isOpen(), anew.hasHadPeople()));
+        Files.writeString(store.resolve("people.json"), "{\"lists\": [");
+        assertTrue(SwarmBook.open(store).orElseThrow().people().hasHadPeople());
     }
 }
