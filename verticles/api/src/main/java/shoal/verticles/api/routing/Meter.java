@@ -19,21 +19,24 @@ public final class Meter {
         this.people = people;
     }
 
-    /** @throws ApiException if the request is of such a person. An answer that has begun is never cut off */
+    /** @throws ApiException if the request is of such a person */
     void requireTokens(RoutingContext request) {
-        if (people != null
-                && Keys.personOf(request) instanceof Person person
-                && person.dailyTokens() > 0
-                && people.tokensToday(person) >= person.dailyTokens()) {
+        if (Keys.personOf(request) instanceof Person person && refusal(person.id()) instanceof String why) {
             request.response().putHeader("X-Should-Retry", "false"); // OpenAI's and Anthropic's clients obey it.
-            throw ApiException.of(
-                    429,
-                    "insufficient_quota",
-                    String.format(
-                            Locale.ROOT,
-                            "you have used your %,d tokens for today. More come at midnight",
-                            person.dailyTokens()));
+            throw ApiException.of(429, "insufficient_quota", why);
         }
+    }
+
+    private @Nullable String refusal(long id) {
+        return people != null
+                        && people.all().persons().get(id) instanceof Person person
+                        && person.dailyTokens() > 0
+                        && people.tokensToday(person) >= person.dailyTokens()
+                ? String.format(
+                        Locale.ROOT,
+                        "you have used your %,d tokens for today. More come at midnight",
+                        person.dailyTokens())
+                : null;
     }
 
     /** @param user as {@link Pictures#user} */
@@ -48,6 +51,11 @@ public final class Meter {
 
         private Tab(OptionalLong person) {
             this.person = person;
+        }
+
+        /** Ask it before the first token: many requests may have been accepted while tokens were left. An answer that has begun ends whole. */
+        @Nullable String refusal() {
+            return person.isPresent() ? Meter.this.refusal(person.getAsLong()) : null;
         }
 
         void hear(Local news) {

@@ -10,7 +10,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.people.Person;
 import shoal.codec.residency.Affinity;
 import shoal.codec.residency.Demand;
 import shoal.codec.residency.ModelCard;
@@ -78,7 +80,10 @@ public final class OnDemand {
     Future<Optional<NodeId>> acquire(
             RoutingContext request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
         var wish = new ResidencyInput.Acquire(
-                ++requests, model.file(), keepMillis(request, body, isKept), conversation(body));
+                ++requests,
+                model.file(),
+                keepMillis(request, body, isKept),
+                conversation(body, Keys.personOf(request)));
         var waiter = new Waiter(spell);
         if (request.response().closed()) {
             return waiter.admitted.future();
@@ -177,7 +182,8 @@ public final class OnDemand {
     }
 
     /** All turns of a conversation have the same first question. Texts to embed have no prefix that is kept. */
-    private static Affinity.Conversation conversation(ObjectNode body) {
+    private static Affinity.Conversation conversation(ObjectNode body, @Nullable Person person) {
+        int own = person == null ? 0 : Long.hashCode(person.id()); // People share no prefix.
         if (body.at("/stream_options/resumable").asBoolean(false)) {
             return Affinity.Conversation.RESUMABLE;
         }
@@ -189,14 +195,16 @@ public final class OnDemand {
                 JsonNode content = turn.path("content");
                 return new Affinity.Conversation(
                         (content.isArray() ? content.findValuesAsString("text") : List.of(content.asString("")))
-                                .hashCode(),
+                                        .hashCode()
+                                ^ own,
                         characters);
             }
         }
         String prompt = body.path("prompt").asString("");
         return new Affinity.Conversation(
                 prompt.substring(0, Math.min(prompt.length(), PREFIX_CHARACTERS))
-                        .hashCode(),
+                                .hashCode()
+                        ^ own,
                 prompt.length());
     }
 

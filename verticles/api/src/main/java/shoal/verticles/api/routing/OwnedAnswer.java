@@ -33,6 +33,7 @@ public final class OwnedAnswer {
     private final MachineDriver<Input<Local>, Effect<Local>> driver;
     private @Nullable Attempt attempt;
     private Local.@Nullable GenerationAccepted accepted;
+    private boolean hasBegun;
     private boolean hasMoved;
     private boolean cancelled;
     private int tokens;
@@ -97,7 +98,13 @@ public final class OwnedAnswer {
                                         : new Input.Replied<>(coordinator, null, "")));
             case Effect.Discover<Local>() ->
                 proxy.coordinators(model).onSuccess(known -> driver.feed(new Input.Known<>(known)));
+            case Effect.Deliver<Local> _
+            when !hasBegun && tab.refusal() instanceof String why -> {
+                cancel();
+                client.accept(new Local.GenerationNews.Broken(ErrorCode.BUSY, why));
+            }
             case Effect.Deliver<Local>(Local piece) -> {
+                hasBegun = true;
                 clock.token();
                 spokeNanos = System.nanoTime();
                 client.accept(piece);
