@@ -87,6 +87,7 @@ final class KeysTest {
         assertEquals(List.of(401, 401, 200), List.of(chat("", AFAR), chat("placeholder", AFAR), chat(key, AFAR)));
         assertEquals(200, chat("", AFAR[0], AFAR[1], "X-Api-Key", key));
         assertEquals(List.of(200, 200), List.of(chat(""), chat("placeholder")));
+        assertEquals(200, chat("", AFAR[0], AFAR[1], LocalProof.HEADER, LocalProof.value()));
         people.remove("Ann", "");
         assertEquals(List.of(401, 401, 401, 200), List.of(chat(key, AFAR), chat(key), chat("", AFAR), chat("")));
     }
@@ -132,6 +133,17 @@ final class KeysTest {
         assertEquals(
                 ScriptedCoordinator.json("{'name':'Ann','may_manage':false,'daily_tokens':2,'tokens_today':2}"),
                 ScriptedCoordinator.json(send("GET /v1/shoal/me", "", anns).body()));
+    }
+
+    @Test
+    void requestsThatWereAcceptedTogetherDoNotPassTheLimitBy() throws IOException {
+        String key = add("Ann", false, 1);
+        server.post(
+                "/v1/completions", ScriptedCoordinator.json("{'prompt':'a'}")); // From now on it answers with a token.
+        assertEquals(
+                429,
+                send("POST /v1/completions", "{'model':'m','prompt':['a','b','c']}", key)
+                        .statusCode());
     }
 
     @Test

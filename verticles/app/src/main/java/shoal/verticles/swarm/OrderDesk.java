@@ -106,7 +106,11 @@ final class OrderDesk extends VerticleBase {
                                 .dismiss(order.path("member").asString())
                                 .name()));
             case "people" -> Future.succeededFuture(PeopleDesk.list(book.people()));
-            case "add-person" -> people.add(vertx, order);
+            case "add-person" ->
+                view.page() == null && book.isAdministrator()
+                        ? Future.failedFuture(
+                                "this machine serves no page. Add people at another administrator, or: shoal config set api.enabled true")
+                        : people.add(vertx, order);
             case "set-person" -> vertx.executeBlocking(() -> people.set(order));
             case "remove-person" -> vertx.executeBlocking(() -> people.remove(order));
             case "configure" ->

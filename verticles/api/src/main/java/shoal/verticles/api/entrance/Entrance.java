@@ -71,6 +71,7 @@ public final class Entrance implements OwnOrigins {
     private SwarmCertificates.Held held = SwarmCertificates.Held.NOTHING;
     private LanAddress lan = LanAddress.NO_PEOPLE;
     private @Nullable String trouble;
+    private String logged = "";
     private Future<?> turns = Future.succeededFuture();
     private boolean isTurnDue;
     private boolean hasPeople;
@@ -186,7 +187,8 @@ public final class Entrance implements OwnOrigins {
 
     private <T> Future<T> note(Throwable failure) {
         trouble = failure.getMessage() + (String.valueOf(failure.getMessage()).endsWith(".") ? "" : ".");
-        if (!String.valueOf(known.entrance().trouble()).contains(trouble)) {
+        if (!trouble.equals(logged)) {
+            logged = trouble;
             LOG.warn("{}", trouble);
         }
         return Future.succeededFuture();

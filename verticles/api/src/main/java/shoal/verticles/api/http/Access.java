@@ -27,6 +27,7 @@ public final class Access {
 
     private final OwnOrigins swarm;
     private final boolean loopback;
+    private final String apiHost;
     private final Set<String> hosts;
     private final Set<String> origins;
 
@@ -37,6 +38,7 @@ public final class Access {
     public Access(Profile.Api settings, OwnOrigins swarm) {
         this.swarm = swarm;
         loopback = settings.isLoopback();
+        apiHost = plain(settings.host());
         hosts = settings.allowedHosts();
         origins = settings.allowedOrigins();
     }
@@ -127,8 +129,9 @@ public final class Access {
             return false;
         }
         String host = plain(authority.host());
+        boolean isApiHost = !loopback && (host.matches("[\\d.]+|\\[.*") || host.equals(apiHost));
         return InetAddress.ofLiteral(from).isLoopbackAddress()
-                ? isLoopback(host) || host.equals("0.0.0.0") || host.equals("[::]")
-                : !loopback && from.equals(http.localAddress().hostAddress()) && host.matches("[\\d.]+|\\[.*");
+                ? isLoopback(host) || host.equals(apiHost) || host.equals("0.0.0.0") || host.equals("[::]")
+                : isApiHost && from.equals(http.localAddress().hostAddress());
     }
 }

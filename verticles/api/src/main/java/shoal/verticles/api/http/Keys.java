@@ -109,10 +109,13 @@ public final class Keys {
         return device != null;
     }
 
+    /** A tunnel may bring anybody to a machine's HTTPS port, and a container's own user comes from a bridge. */
     private boolean needsNoKey(HttpServerRequest http) {
-        return key != null
-                ? access.isFromHere(http) && LocalProof.isOfUserOrPage(http.getHeader(LocalProof.HEADER))
-                : people == null || !people.hasHadPeople() || access.isFromHere(http);
+        boolean isOwnUser = LocalProof.isOfUserOrPage(http.getHeader(LocalProof.HEADER));
+        if (key != null) {
+            return isOwnUser && access.isFromHere(http);
+        }
+        return people == null || !people.hasHadPeople() && !http.isSSL() || isOwnUser || access.isFromHere(http);
     }
 
     private void prove(String address, Runnable action) {
