@@ -242,7 +242,7 @@ export class Chat {
    */
   *#footer({ content, thought, complete, note, error }, last, edit) {
     if (error) yield element("p", { class: "error" }, error);
-    else yield element("small", {}, note ?? "Stopped");
+    if (note || !error) yield element("small", {}, note ?? "Stopped");
     if (content) yield* [copyButton(content), edit];
     if (last) yield button("Retry", () => this.#answer(""), { class: "asks" });
     if (last && !complete) yield button("Continue", () => this.#answer(content, thought), { class: "asks" });

@@ -40,7 +40,7 @@ export function followPeople() {
   });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    makeLink(name.value.trim(), manages.checked).then(refresh);
+    makeLink(name.value.trim(), manages.checked || undefined).then(refresh);
   });
 }
 
@@ -84,7 +84,7 @@ function row({ name, may_manage, daily_tokens, tokens_this_week, devices }, refr
 
 /**
  * @param {string} name
- * @param {boolean} may_manage
+ * @param {boolean} [may_manage] undefined leaves the right as it is
  */
 function makeLink(name, may_manage) {
   return attempt("Making the link …", async () => {
