@@ -72,8 +72,7 @@ final class FairQueue {
     }
 
     /** Returns the next sequence, or null. */
-    @Nullable
-    Sequence peek() {
+    @Nullable Sequence peek() {
         Sequence first = again.peekFirst();
         ArrayDeque<Sequence> best = null;
         int fewest = Integer.MAX_VALUE;

@@ -73,8 +73,7 @@ final class Sequence {
     private final Set<Integer> copiedStates = new HashSet<>();
 
     /** The sequence that it forks from, until the fork has happened. */
-    @Nullable
-    Sequence parent;
+    @Nullable Sequence parent;
 
     /** The number of sequences that are about to fork from it. */
     int children;

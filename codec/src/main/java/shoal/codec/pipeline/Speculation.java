@@ -224,8 +224,7 @@ final class Speculation {
     }
 
     /** Returns the next slice of draft tokens after those in flight, or null if none should go now. */
-    @Nullable
-    Slice nextAhead(Sequence sequence) {
+    @Nullable Slice nextAhead(Sequence sequence) {
         int first = sequence.dispatched;
         int drafted = Math.min(sequence.ahead.draft.size(), Math.min(sequence.mostGuesses(), Slice.MAX_UNVERIFIED));
         int unsent = sequence.size() + drafted - first;

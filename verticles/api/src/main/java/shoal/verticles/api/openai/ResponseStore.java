@@ -53,8 +53,7 @@ final class ResponseStore {
             ResponseStore.this.put(List.of(Users.scope(user), id), json);
         }
 
-        @Nullable
-        String find(String id) {
+        @Nullable String find(String id) {
             return ResponseStore.this.find(List.of(Users.scope(user), id));
         }
 

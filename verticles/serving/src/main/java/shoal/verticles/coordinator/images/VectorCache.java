@@ -24,8 +24,7 @@ final class VectorCache {
         private int holders;
 
         /** Completes when the image is decoded; null before decoding has begun. */
-        @Nullable
-        Future<Void> decoded;
+        @Nullable Future<Void> decoded;
 
         final Promise<float[]> vectors = Promise.promise();
 
@@ -52,8 +51,7 @@ final class VectorCache {
      * @return null if running requests leave no room
      * @throws CommandException if they could never fit
      */
-    @Nullable
-    Map<Picture, Entry> hold(String scope, Collection<Picture> images, long bytesPerToken) {
+    @Nullable Map<Picture, Entry> hold(String scope, Collection<Picture> images, long bytesPerToken) {
         entries.values().removeIf(entry -> entry.vectors.future().failed());
         var wanted = new LinkedHashMap<Picture, Entry>();
         images.forEach(image -> wanted.put(
