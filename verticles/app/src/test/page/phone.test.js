@@ -162,7 +162,7 @@ test("a slow prompt is waited for, and a connection that has died in silence is 
   for (let turn = 1; turn <= 4; turn++) {
     slow.response.write(`: step ${turn}\n\n`);
     await footer().getByText(`Step ${turn}.`).waitFor();
-    await page.clock.fastForward(11_000);
+    await page.clock.fastForward(turn * 11_000);
   }
   slow.say("One");
   await answer().getByText("One").waitFor();

@@ -5,6 +5,8 @@ import { absences, base, check, heard, isHome, line, pause, watching } from "./w
 const LOOK_UP_MILLIS = 30_000;
 /** A stream that waits says so every 10 s. */
 const SILENCE_MILLIS = 25_000;
+/** One that waits for other machines to fetch layers speaks only when there is news, so its silence may last so many times longer. */
+const AFTER_A_REASON = 5;
 const MOST_RETRIES = 3;
 
 /** The coordinator answered with an error. */
@@ -151,9 +153,9 @@ export function repeat(millis, look) {
 export async function* events(path, signal, body, onComment, patience) {
   const end = new AbortController();
   let timer = 0;
-  function wait() {
+  function wait(millis = patience) {
     clearTimeout(timer);
-    if (patience) timer = window.setTimeout(() => end.abort(), patience);
+    if (patience) timer = window.setTimeout(() => end.abort(), millis);
   }
   try {
     wait();
@@ -167,7 +169,10 @@ export async function* events(path, signal, body, onComment, patience) {
       const lines = (rest + chunk.value).split("\n");
       rest = lines.pop() ?? "";
       for (const line of lines) {
-        if (line.startsWith(": ") && line !== ": keep-alive") onComment?.(line.slice(2));
+        if (line.startsWith(": ") && line !== ": keep-alive") {
+          wait(AFTER_A_REASON * (patience ?? 0));
+          onComment?.(line.slice(2));
+        }
         if (!/^(data: )?\{/.test(line)) continue;
         const data = JSON.parse(line.slice(line.indexOf("{")));
         if (data.error) throw new Refusal(data.error);
