@@ -93,6 +93,8 @@ final class SlowExpertsTest {
         }
         StageLoop loop = keep(new StageLoop(Tokenizers.of(file.header()), stages, ActivationType.F32, 1000, 0));
         loop.recoveries = 0; // Being set aside is no failure.
+        // This ends drafts, which could need an expert that their answer does not.
+        loop.scheduler.withPaging(() -> true);
         for (int i = 0; i < CUT.size(); i++) {
             loop.stages[i].paged(caches.get(i), 0).paging().setUnderstood(true);
         }
