@@ -44,7 +44,7 @@ async function story(meanwhile) {
   await reply.locator(".answer", { hasText: /^.{20}/s }).waitFor();
   meanwhile();
   await reply.getByRole("button", { name: "Retry" }).waitFor();
-  return reply.innerText();
+  return reply.locator(".answer, .error").allInnerTexts();
 }
 
 test("an answer goes on through the coordinator's death", async () => {
@@ -52,6 +52,6 @@ test("an answer goes on through the coordinator's death", async () => {
   await page.locator(".machine", { hasText: /attic.*layers \d/ }).waitFor();
   await page.locator(".machine", { hasText: /attic.*[\d.]+ [kMG]i?B of / }).waitFor();
   const undisturbed = await story(() => {});
-  assert.equal(await story(() => owner.kill("SIGKILL")), undisturbed);
+  assert.deepEqual(await story(() => owner.kill("SIGKILL")), undisturbed);
   await page.locator("#summary", { hasText: "attic coordinates" }).waitFor();
 });
