@@ -162,12 +162,12 @@ for (const [name, start] of Object.entries({ Firefox: firefox, WebKit: webKit })
 test("a removed person is told once, and the page then asks no more", async () => {
   own.once("dialog", (dialog) => dialog.accept());
   await press(own, "Remove Zoë <b>");
-  await phone.locator("#key-refused", { hasText: "no longer holds. Ask whoever runs Shoal" }).waitFor();
+  await phone.locator("#key-refused", { hasText: "no longer works. Ask whoever runs Shoal" }).waitFor();
   await press(phone, "Close");
   let asked = 0;
   phone.on("request", (request) => request.url().includes("/v1/") && asked++);
   await press(phone, "Retry");
-  await phone.locator(".assistant .error", { hasText: "no longer holds" }).waitFor();
+  await phone.locator(".assistant .error", { hasText: "no longer works" }).waitFor();
   await inspectPhone(phone, "removed");
   assert.deepEqual([asked, await phone.locator("dialog[open]").count()], [0, 0]);
   await phone.close();

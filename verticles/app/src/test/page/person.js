@@ -90,6 +90,6 @@ console.log("has its answer:", JSON.stringify(answer));
 
 await once(process.stdin.resume(), "end");
 await page.reload();
-await page.locator("#key-refused", { hasText: "no longer holds" }).waitFor();
+await page.locator("#key-refused", { hasText: "no longer works" }).waitFor();
 await browser.close();
 console.log("is turned away");

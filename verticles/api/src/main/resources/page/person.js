@@ -31,7 +31,7 @@ export function keyProblem() {
   if (refusal instanceof Refusal && refusal.status === 429) return { message: refusal.message, remedy: "" };
   if (!key) return { message: "This device has not joined the swarm", remedy: "Ask whoever runs Shoal for a link." };
   return isPersonal() && !isTyped
-    ? { message: "This device's key no longer holds", remedy: `${NEW_LINK} Your conversations stay here.` }
+    ? { message: "This device's key no longer works", remedy: `${NEW_LINK} Your conversations stay here.` }
     : { message: "That key was refused", remedy: "Copy it again, or ask whoever runs Shoal for a link." };
 }
 
