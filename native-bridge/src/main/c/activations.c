@@ -12,7 +12,7 @@ int64_t shoal_packed_bytes(int32_t width, int32_t tokens) {
     return (int64_t)(most > as_strips ? most : as_strips);
 }
 
-/* For each query a head, one number, and its scores. */
+/* For each query a head, 16 lanes, the shares of a run of 64, its scores in whole runs, and their maximum. */
 int64_t shoal_attend_bytes(int32_t size, int32_t queries, int32_t positions) {
-    return (int64_t)sizeof(float) * queries * (size + 1LL + positions + 2 * 16);
+    return (int64_t)sizeof(float) * queries * (size + 16LL + 64 + (positions + 63) / 64 * 64 + 1);
 }

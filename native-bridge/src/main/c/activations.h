@@ -3,8 +3,7 @@
  *
  * Few tokens are multiplied row by row. Per token: levels, one byte a column; the same in another order; then
  * arrays with an entry per block of 32: scale, sum of the levels, of those of the first half, of those of the second half. Columns
- * are padded to GROUP_COLUMNS with zeros, or with the row itself (repeats). The other order: per 16 blocks four quads, 0 2 4 6, 1 3 5 7,
- * 8 10 12 14, 9 11 13 15; of each its blocks' first halves, then their second halves.
+ * are padded to GROUP_COLUMNS with zeros, or with the row itself (repeats). The other order is half_place's.
  *
  * Small batches are multiplied with bands of rows. Per eight blocks and token, in that order, they have one struct strip. With
  * i8mm, two tokens share the levels of their strips, as [block][4][token][8 columns], so an odd batch has room for one more.
@@ -21,6 +20,9 @@
 #define BLOCK 32
 #define LANES 16
 #define GROUP_COLUMNS (BLOCK * LANES)
+
+/* Rows that are read at once, each from a part of the matrix of its own; see docs/adr/0014. */
+#define STREAMS 4
 
 /* No level takes more tokens row by row, or in bands. */
 #define MOST_ROW_TOKENS 4
@@ -51,6 +53,7 @@ struct cell {
 struct halves {
     int32_t starts[2];  /* as a cell's, for each half */
     float sums[2];      /* of each half's levels */
+    int32_t wraps[2];   /* what wrapping sums start from: see wrapping_start */
 };
 
 /*
@@ -72,8 +75,17 @@ static inline int repeats(int columns) { return columns == GROUP_COLUMNS / 4 || 
 /* Bytes of a token in the layout for few tokens: two bytes a column, and 4 numbers per 32. */
 static inline size_t token_bytes(int columns) { return 2 * (size_t)padded(columns) + 4 * sizeof(float) * (padded(columns) / BLOCK); }
 
-/* Where the first half of block b of 16 lies in the other order; the second one lies 64 bytes after it. Quads: 0 2 4 6, 1 3 5 7, ... */
-static inline int quad_place(int b) { return (b / 8 * 2 + b % 2) * 128 + b % 8 / 2 * 16; }
+/*
+ * Where a half of block b of 16 lies in the other order. A register has the same half of several blocks: with AVX-512 of a quad
+ * (0 2 4 6, 1 3 5 7, 8 10 12 14, 9 11 13 15), else of blocks b and b + 4.
+ */
+static inline int half_place(int b, int half) {
+#ifdef __AVX512F__
+    return (b / 8 * 2 + b % 2) * 128 + half * 64 + b % 8 / 2 * 16;
+#else
+    return b / 8 * 256 + b % 4 * 64 + half * 32 + b / 4 % 2 * 16;
+#endif
+}
 
 /* The lanes in the order in which their blocks are walked: finished lanes can then be added as a stack, in the order of the tree. */
 static const uint8_t LANE_ORDER[LANES] = {0, 8, 4, 12, 2, 10, 6, 14, 1, 9, 5, 13, 3, 11, 7, 15};

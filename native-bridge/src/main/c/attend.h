@@ -23,6 +23,9 @@ INLINE int vectors_for(int queries) { return 4 * queries <= TILE_SUMS ? 4 : 2 * 
 /* Pages that all queries pass while they are in L1. The next ones are prefetched meanwhile: pages lie far apart. */
 #define RUN_PAGES 4
 
+/* Scores lie as (runs, queries, RUN), and pass L1 twice: once for their maximum, and once for their exponentials. */
+enum { RUN = RUN_PAGES * PAGE };
+
 /* As CacheType.java numbers them. */
 enum { CACHE_F32, CACHE_F16, CACHE_Q8_0 };
 
@@ -50,7 +53,7 @@ INLINE const uint8_t *page_ahead(const struct attention *a, int page, int span) 
 /* Bytes of 16 numbers of a cache. */
 INLINE int vector_bytes(int type) { return type == CACHE_F32 ? 64 : type == CACHE_F16 ? 32 : 17; }
 
-/* Products of count queries with the keys of some pages from page on: sums in rising order of columns. q: (size, count). */
+/* Scaled products of count queries with the keys of some pages from page on: sums in rising order of columns. q: (size, count). */
 INLINE void score_pages(int type, int count, int pages, const struct attention *a, int page, const float *q, float *scores, int span) {
     f16s sums[TILE_VECTORS][TILE_QUERIES];
     const uint8_t *k[TILE_VECTORS], *ahead[TILE_VECTORS];
@@ -88,7 +91,7 @@ INLINE void score_pages(int type, int count, int pages, const struct attention *
     for (int p = 0; p < pages; p++) {
 #pragma GCC unroll 8
         for (int t = 0; t < count; t++) {
-            f_store(scores + (size_t)t * span + PAGE * (page + p), sums[p][t]);
+            f_store(scores + t * RUN + PAGE * ((page + p) % RUN_PAGES), f_mul(sums[p][t], f_all(a->scale)));
         }
     }
 }
@@ -104,35 +107,33 @@ INLINE void score_run(int type, int count, const struct attention *a, int page, 
     }
 }
 
-/* Turns a query's products into their exponentials, 0 where it sees nothing. Returns one over their sum. */
-INLINE float soften(const struct attention *a, int query, float *scores, int from, int to, int span) {
-    f16s scale = f_all(a->scale), cap = f_all(a->cap);
-    for (int i = 0; i < span; i += PAGE) {
-        f16s score = f_mul(f_load(scores + i), scale);
-        f_store(scores + i, a->cap == 0 ? score : f_mul(cap, f_tanh(f_div(score, cap))));
+/* Caps a query's scores in a run of so many positions, hides those outside from..to-1, and raises its highest ones. */
+INLINE void finish_scores(const struct attention *a, float *scores, int positions, int from, int to, float *highest) {
+    f16s cap = f_all(a->cap), most = f_load(highest);
+    for (int i = 0; i < positions && a->cap != 0; i += PAGE) {
+        f_store(scores + i, f_mul(cap, f_tanh(f_div(f_load(scores + i), cap))));
     }
-    for (int i = 0; i < from; i++) {
+    for (int i = 0; i < min_of(from, positions); i++) {
         scores[i] = -__builtin_inff();
     }
-    for (int i = to; i < span; i++) {
+    for (int i = max_of(to, 0); i < positions; i++) {
         scores[i] = -__builtin_inff();
     }
-    f16s highest = f_all(-__builtin_inff());
-    for (int i = 0; i < span; i += PAGE) {
-        highest = f_max(highest, f_load(scores + i));
+    for (int i = 0; i < positions; i += PAGE) {
+        most = f_max(most, f_load(scores + i));
     }
-    float max = f_highest(highest), sink = a->sinks == NULL ? 0 : a->sinks[query % a->heads];
-    if (a->sinks != NULL && sink > max) {
-        max = sink;
+    f_store(highest, most);
+}
+
+/* Writes the exponentials of a query's scores in a run, and adds them to its lanes. */
+INLINE void soften(const float *scores, int positions, float max, float *shares, float *lanes) {
+    f16s sums = f_load(lanes);
+    for (int i = 0; i < positions; i += PAGE) {
+        f16s share = f_exp_of_negative(f_sub(f_load(scores + i), f_all(max)));
+        f_store(shares + i, share);
+        sums = f_add(sums, share);
     }
-    f16s lanes = f_zero();
-    for (int i = 0; i < span; i += PAGE) {
-        f16s share = f_exp(f_sub(f_load(scores + i), f_all(max)));
-        f_store(scores + i, share);
-        lanes = f_add(lanes, share);
-    }
-    float sum = f_tree(lanes);
-    return 1.0f / (a->sinks == NULL ? sum : sum + f_first(f_exp(f_all(sink - max))));
+    f_store(lanes, sums);
 }
 
 /* 16 of a position's values, from column c on. */
@@ -146,7 +147,7 @@ INLINE f16s values_at(int type, const uint8_t *v, int slot, int size, int c) {
 }
 
 /*
- * Adds the values of positions from..to-1, times each query's shares, to some columns of count queries' sums. Positions count from the
+ * Adds the values of positions from..to-1 of a run, times each query's shares, to some columns of count queries' sums. Positions count from the
  * first page on. totals: (count, size).
  */
 INLINE void value_tile(int type, int count, int vectors, const struct attention *a, int c, int from, int to, const float *shares,
@@ -161,7 +162,7 @@ INLINE void value_tile(int type, int count, int vectors, const struct attention 
         const uint8_t *v = page_at(a, page) + a->values;
         /* All tiles of a page prefetch another one from front to back between them. */
         const char *ahead = (const char *)page_ahead(a, page, span) + a->values + (size_t)c * vector_bytes(type);
-        const float *share = shares + page * PAGE;
+        const float *share = shares + page % RUN_PAGES * PAGE;
         for (int slot = max_of(0, from - page * PAGE), end = min_of(PAGE, to - page * PAGE); slot < end; slot++) {
 #pragma GCC unroll 4
             for (int i = 0; i < vectors; i++) {
@@ -171,7 +172,7 @@ INLINE void value_tile(int type, int count, int vectors, const struct attention 
                 f16s values = values_at(type, v, slot, size, c + 16 * i);
 #pragma GCC unroll 8
                 for (int t = 0; t < count; t++) {
-                    sums[i][t] = f_fma(f_all(share[(size_t)t * span + slot]), values, sums[i][t]);
+                    sums[i][t] = f_fma(f_all(share[t * RUN + slot]), values, sums[i][t]);
                 }
             }
         }
@@ -209,20 +210,39 @@ INLINE int tile_of(int left) { return left > TILE_QUERIES + 2 || left == TILE_QU
         default: function(type, TILE_QUERIES, __VA_ARGS__);  \
     }
 
-INLINE void all_scores(int type, const struct attention *a, int count, float *q, float *scores, int span) {
-    for (int i = 0, tile; i < count; i += tile) {
-        tile = tile_of(count - i);
+/* A block's scratch: shoal_attend_bytes says how large it is. */
+struct attending {
+    int count, start, span; /* queries; the first position of the first page, and all pages' positions */
+    float *heads;           /* (count, size): the queries first, and then the sums of values */
+    float *lanes;           /* (count, 16): the highest scores first, and then the sums of shares */
+    float *shares;          /* (count, RUN): of the present run */
+    float *scores, *maxima;
+};
+
+INLINE void all_scores(int type, const struct attention *a, struct attending s) {
+    for (int i = 0, tile; i < s.count; i += tile) {
+        tile = tile_of(s.count - i);
         for (int t = 0; t < tile; t++) {
             const float *from = a->queries + query_offset(a, i + t);
             for (int c = 0; c < a->size; c++) {
-                q[i * a->size + c * tile + t] = from[c];
+                s.heads[i * a->size + c * tile + t] = from[c];
             }
+            f_store(s.lanes + PAGE * (i + t), f_all(-__builtin_inff()));
         }
     }
-    for (int page = 0; page < span / PAGE; page += RUN_PAGES) {
-        for (int i = 0, tile; i < count; i += tile) {
-            tile = tile_of(count - i);
-            WITH_TILE(tile, score_run, type, a, page, q + i * a->size, scores + (size_t)i * span, span)
+    int all_from = first_seen(a, s.count - 1) - s.start, all_to = end_seen(a, 0) - s.start;
+    for (int low = 0; low < s.span; low += RUN, s.scores += s.count * RUN) {
+        for (int i = 0, tile; i < s.count; i += tile) {
+            tile = tile_of(s.count - i);
+            WITH_TILE(tile, score_run, type, a, low / PAGE, s.heads + i * a->size, s.scores + i * RUN, s.span)
+        }
+        int is_seen = all_from <= low && low + RUN <= all_to, at = s.start + low;
+        for (int i = 0; i < s.count; i++) {
+            if (is_seen) {
+                finish_scores(a, s.scores + i * RUN, RUN, 0, RUN, s.lanes + PAGE * i);
+            } else {
+                finish_scores(a, s.scores + i * RUN, min_of(RUN, s.span - low), first_seen(a, i) - at, end_seen(a, i) - at, s.lanes + PAGE * i);
+            }
         }
     }
 }
@@ -231,21 +251,24 @@ INLINE void all_scores(int type, const struct attention *a, int count, float *q,
  * Queries lie in the order of their positions, so all of a tile see what both its first and its last one see. Each adds
  * what lies before and after that by itself: a share of 0 would not hide a value that is no number.
  */
-INLINE void all_values(int type, const struct attention *a, int count, const float *shares, int span, int start, float *totals) {
-    memset(totals, 0, sizeof(float) * count * a->size);
-    for (int low = 0, high; low < span; low = high) {
-        high = low + RUN_PAGES * PAGE;
-        for (int i = 0, tile; i < count; i += tile) {
-            tile = tile_of(count - i);
-            int from = first_seen(a, i + tile - 1) - start, to = max_of(from, end_seen(a, i) - start);
+INLINE void all_values(int type, const struct attention *a, struct attending s) {
+    memset(s.heads, 0, sizeof(float) * s.count * a->size);
+    memset(s.lanes, 0, sizeof(float) * s.count * PAGE);
+    for (int low = 0, high = RUN; low < s.span; low = high, high += RUN, s.scores += s.count * RUN) {
+        for (int i = 0; i < s.count; i++) {
+            soften(s.scores + i * RUN, min_of(RUN, s.span - low), s.maxima[i], s.shares + i * RUN, s.lanes + PAGE * i);
+        }
+        for (int i = 0, tile; i < s.count; i += tile) {
+            tile = tile_of(s.count - i);
+            int from = first_seen(a, i + tile - 1) - s.start, to = max_of(from, end_seen(a, i) - s.start);
             for (int t = i; t < i + tile && low < from; t++) {
-                value_run(type, 1, a, max_of(low, first_seen(a, t) - start), min_of(high, min_of(from, end_seen(a, t) - start)),
-                    shares + (size_t)t * span, span, totals + t * a->size);
+                value_run(type, 1, a, max_of(low, first_seen(a, t) - s.start), min_of(high, min_of(from, end_seen(a, t) - s.start)),
+                    s.shares + t * RUN, s.span, s.heads + t * a->size);
             }
-            WITH_TILE(tile, value_run, type, a, max_of(low, from), min_of(high, to), shares + (size_t)i * span, span, totals + i * a->size)
+            WITH_TILE(tile, value_run, type, a, max_of(low, from), min_of(high, to), s.shares + i * RUN, s.span, s.heads + i * a->size)
             for (int t = i; t < i + tile && to < high; t++) {
-                value_run(type, 1, a, max_of(low, to), min_of(high, end_seen(a, t) - start), shares + (size_t)t * span, span,
-                    totals + t * a->size);
+                value_run(type, 1, a, max_of(low, to), min_of(high, end_seen(a, t) - s.start), s.shares + t * RUN, s.span,
+                    s.heads + t * a->size);
             }
         }
     }
@@ -263,19 +286,24 @@ INLINE void ask_first_run(int type, const struct attention *a, int64_t offset, i
 INLINE void attend_to(int type, const struct attention *a, float *scratch) {
     int count = a->rows * a->heads;
     int start = first_seen(a, 0) / PAGE * PAGE, span = (end_seen(a, count - 1) + PAGE - 1) / PAGE * PAGE - start;
-    float *heads = scratch; /* They hold the queries first, and then the sums of values. */
-    float *scores = heads + (size_t)count * a->size, *inverses = scores + (size_t)count * span;
+    struct attending s = {.count = count, .start = start, .span = span, .heads = scratch};
+    s.lanes = s.heads + (size_t)count * a->size;
+    s.shares = s.lanes + count * PAGE;
+    s.scores = s.shares + count * RUN;
+    s.maxima = s.scores + (size_t)count * ((span + RUN - 1) / RUN * RUN);
     ask_first_run(type, a, a->keys, span);
-    all_scores(type, a, count, heads, scores, span);
+    all_scores(type, a, s);
     ask_first_run(type, a, a->values, span);
     for (int i = 0; i < count; i++) {
-        inverses[i] = soften(a, i, scores + (size_t)i * span, first_seen(a, i) - start, end_seen(a, i) - start, span);
+        float max = f_highest(f_load(s.lanes + PAGE * i));
+        s.maxima[i] = a->sinks != NULL && a->sinks[i % a->heads] > max ? a->sinks[i % a->heads] : max;
     }
-    all_values(type, a, count, scores, span, start, heads);
+    all_values(type, a, s);
     for (int i = 0; i < count; i++) {
-        float *out = a->out + query_offset(a, i);
+        float sum = f_tree(f_load(s.lanes + PAGE * i)), *out = a->out + query_offset(a, i);
+        f16s inverse = f_all(1.0f / (a->sinks == NULL ? sum : sum + f_first(f_exp(f_all(a->sinks[i % a->heads] - s.maxima[i])))));
         for (int c = 0; c < a->size; c += 16) {
-            f_store(out + c, f_mul(f_load(heads + i * a->size + c), f_all(inverses[i])));
+            f_store(out + c, f_mul(f_load(s.heads + i * a->size + c), inverse));
         }
     }
 }

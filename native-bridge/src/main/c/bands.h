@@ -3,11 +3,12 @@
  * lanes before the row ends. A band of rows takes the same strips one after another, so these are in L1 however long the rows are.
  * See docs/adr/0057. multiply.h includes this file.
  */
+#include "band_lanes.h"
 #include "band_weights.h"
 #include "i8mm.h"
 
-/* The rows of a band come from different parts of the matrix, so each is a stream of its own. They prefetch so many bytes ahead. */
-enum { BAND_ROWS = 4, BAND_AHEAD = 768 };
+/* Each row of a band prefetches so many bytes ahead. */
+enum { BAND_AHEAD = 768 };
 
 /* Rows that are unpacked before the tokens pass. */
 enum { ROWS_TOGETHER = I8MM ? 2 : 1 };
@@ -25,7 +26,7 @@ struct unpacked {
 
 INLINE void unpack(int type, const uint8_t *p, const struct coded *c, struct unpacked *u) {
     struct eight_scales s =
-        is_coded(type) ? (struct eight_scales){.scale = c->scale, .halves = {c->halves[0], c->halves[1]}} : eight_scales_at(type, 8, p);
+        is_coded(type) ? (struct eight_scales){.scale = c->scale, .halves = {c->halves[0], c->halves[1]}} : eight_scales_at(type, p);
     if (I8MM) {
         levels_by_block(type, p, c, u->levels);
     } else if (is_coded(type)) {
@@ -45,8 +46,6 @@ INLINE void unpack(int type, const uint8_t *p, const struct coded *c, struct unp
         u->factor = paired(s.factors[0], s.factors[1]);
     }
 }
-
-INLINE int strip_bytes(int type) { return STRIP_BLOCKS / type_parts(type) * type_bytes(type); }
 
 /* Unpacks the next of a row's `left` blocks. The last strip reads on into the next row, but not from end on. Those lanes add -0. */
 INLINE void unpack_strip(int type, const uint8_t *at, const uint8_t *end, int left, const struct coded *c, struct unpacked *u) {
@@ -132,11 +131,6 @@ INLINE void add_scaled(int type, const struct unpacked *u, const struct strip *s
     *to = lanes;
 }
 
-/* One token's lanes 0..7 and 8..15 of each row of a band. */
-struct band_lanes {
-    __m256 of[2][BAND_ROWS];
-};
-
 /* Adds the products of all tokens to one side of the lanes of ROWS_TOGETHER rows from r on. */
 INLINE void pass_tokens(int type, const struct unpacked *u, const struct strip *strip, int tokens, struct band_lanes *lanes, int side,
                         int r) {
@@ -163,34 +157,9 @@ INLINE void pass_tokens(int type, const struct unpacked *u, const struct strip *
 #endif
 }
 
-INLINE __m256i add_as_floats(__m256i a, __m256i b) {
-    return _mm256_castps_si256(_mm256_add_ps(_mm256_castsi256_ps(a), _mm256_castsi256_ps(b)));
-}
-
-/* Stores the trees of the first rows' lanes, `apart` numbers from each other, and clears all lanes. */
-static __attribute__((noinline)) void finish_band(struct band_lanes *lanes, int rows, int tokens, float *out, int apart, int out_stride) {
-    for (int t = 0; t < tokens; t++, lanes++, out += out_stride) {
-        __m256i eights[BAND_ROWS], fours[2];
-#pragma GCC unroll 4
-        for (int r = 0; r < BAND_ROWS; r++) {
-            eights[r] = _mm256_castps_si256(_mm256_add_ps(lanes->of[0][r], lanes->of[1][r]));
-            lanes->of[0][r] = lanes->of[1][r] = _mm256_setzero_ps();
-        }
-#pragma GCC unroll 2
-        for (int r = 0; r < 2; r++) {
-            __m256i a = eights[r], b = eights[r + 2];
-            fours[r] = add_as_floats(_mm256_permute2x128_si256(a, b, 0x20), _mm256_permute2x128_si256(a, b, 0x31));
-        }
-        __m256i twos = add_as_floats(_mm256_unpacklo_epi32(fours[0], fours[1]), _mm256_unpackhi_epi32(fours[0], fours[1]));
-        float sums[8];
-        _mm256_storeu_ps(sums, _mm256_castsi256_ps(add_as_floats(twos, _mm256_unpackhi_epi64(twos, twos))));
-#pragma GCC unroll 4
-        for (int r = 0; r < BAND_ROWS; r++) {
-            if (r < rows) {
-                out[r * apart] = sums[r / 2 * 4 + r % 2];
-            }
-        }
-    }
+/* One copy for all types. */
+static __attribute__((noinline)) void finish_any_band(struct band_lanes *lanes, int rows, int tokens, float *out, int apart, int out_stride) {
+    finish_band(lanes, rows, tokens, out, apart, out_stride);
 }
 
 INLINE void multiply_bands(int type, const uint8_t *w, int rows, int columns, const struct strip *strips, int tokens, float *out,
@@ -227,6 +196,6 @@ INLINE void multiply_bands(int type, const uint8_t *w, int rows, int columns, co
                 pass_tokens(type, u, first, tokens, lanes, i % 2, r);
             }
         }
-        finish_band(lanes, here, tokens, out + band, bands, out_stride);
+        finish_any_band(lanes, here, tokens, out + band, bands, out_stride);
     }
 }

@@ -59,6 +59,11 @@ INLINE int zero_level(int type) {
     }
 }
 
+/* Rows multiply levels as 2^this above their value; -1 where they multiply them as they are. */
+INLINE int bias_shift(int type) {
+    return is_signed(type) ? (UNSIGNED_WEIGHTS ? 7 : -1) : zero_level(type) ? __builtin_ctz(zero_level(type)) : -1;
+}
+
 /* Bits of a level as it is read; 8 where levels are signed. */
 INLINE int level_bits(int type) {
     switch (type) {

@@ -14,18 +14,26 @@ INLINE f16s f_gelu(f16s x) {
     return f_div(x, f_add(f_all(1.0f), f_exp(f_mul(f_all(-2.0f), y))));
 }
 
-static void gate(int gelu, float *gates, const float *up, int count) {
+INLINE f16s f_clamp(f16s v, f16s least, f16s most) { return f_where_less(v, least, least, f_where_less(most, v, most, v)); }
+
+INLINE f16s gated(int gating, f16s x, f16s up) {
+    if (gating != GATE_CLAMPED_SILU) {
+        return f_mul(gating == GATE_GELU ? f_gelu(x) : f_silu(x), up);
+    }
+    f16s one = f_all(1.0f), seven = f_all(7.0f), g = f_where_less(seven, x, seven, x);
+    return f_mul(f_div(g, f_add(one, f_exp(f_mul(f_all(-1.702f), g)))), f_add(f_clamp(up, f_all(-7.0f), seven), one));
+}
+
+static void gate(int gating, float *gates, const float *up, int count) {
     int i = 0;
     for (; i + 16 <= count; i += 16) {
-        f16s x = f_load(gates + i);
-        f_store(gates + i, f_mul(gelu ? f_gelu(x) : f_silu(x), f_load(up + i)));
+        f_store(gates + i, gated(gating, f_load(gates + i), f_load(up + i)));
     }
     if (i < count) {
         float rest[16] = {0}, factors[16] = {0};
         memcpy(rest, gates + i, sizeof(float) * (count - i));
         memcpy(factors, up + i, sizeof(float) * (count - i));
-        f16s x = f_load(rest);
-        f_store(rest, f_mul(gelu ? f_gelu(x) : f_silu(x), f_load(factors)));
+        f_store(rest, gated(gating, f_load(rest), f_load(factors)));
         memcpy(gates + i, rest, sizeof(float) * (count - i));
     }
 }
@@ -53,7 +61,7 @@ INLINE f16s mapped(int function, f16s a, f16s b, const float *x, const float *y,
         case MAP_SILU: return f_silu(v);
         case MAP_EXP: return f_exp(v);
         case MAP_SQUARED_RELU: return f_where_less(v, f_zero(), f_zero(), f_mul(v, v));
-        case MAP_CLAMP: return f_where_less(v, a, a, f_where_less(b, v, b, v));
+        case MAP_CLAMP: return f_clamp(v, a, b);
         case MAP_SOFT_CAP: return f_mul(a, f_tanh(f_div(v, a)));
         case MAP_MULTIPLY: return f_mul(v, f_load(x));
         case MAP_ADD_SCALED: return f_fma(a, f_load(x), v);

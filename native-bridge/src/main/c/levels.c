@@ -115,7 +115,9 @@ int32_t shoal_attend(int32_t level, int32_t cache, const int64_t *pages, int64_t
     return TABLE[level]->attend(cache, &block, scratch);
 }
 
-void shoal_gate(int32_t level, int32_t gelu, float *gates, const float *up, int32_t count) { TABLE[level]->gate(gelu, gates, up, count); }
+void shoal_gate(int32_t level, int32_t gating, float *gates, const float *up, int32_t count) {
+    TABLE[level]->gate(gating, gates, up, count);
+}
 
 float shoal_sum_of_squares(int32_t level, const float *values, int32_t count) { return TABLE[level]->sum_of_squares(values, count); }
 

@@ -5,8 +5,12 @@
 #include "pack.h"
 #include "panels.h"
 #include "recurrence.h"
-#include "rows.h"
 #include "shoal.h"
+#ifdef __AVX512F__
+#include "rows_512.h"
+#else
+#include "rows_256.h"
+#endif
 
 /* These build on the headers above. */
 #include "bands.h"
@@ -31,7 +35,7 @@ static void pack(int layout, const float *x, int width, int tokens, int from, in
 /* Small functions, one per type, so that the compiler sees the type as a constant and none of them grows too large. */
 #define ROWS_OF(T, N)                                                                                                              \
     static __attribute__((noinline)) void rows_##T##_##N(const uint8_t *w, int rows, int columns, const uint8_t *x, float *out, int stride) { \
-        multiply_rows(T, N, STREAMS, w, rows, columns, x, out, stride);                                                            \
+        multiply_rows(T, N, w, rows, columns, x, out, stride);                                                                     \
     }
 #define WHILE_TOKENS(N, CALL)                                                                                                      \
     _Pragma("GCC unroll 1")                                                                                                        \
@@ -105,7 +109,7 @@ static int multiply(int layout, int type, const uint8_t *w, int rows, int column
                     uint8_t *scratch) {
 #ifdef __AVX512F__
     if (type == Q8_0 && tokens == 1 && shoal_is_zen4) { /* docs/adr/0038 */
-        multiply_rows(Q8_0, 1, 1, w, rows, columns, x, out, out_stride);
+        multiply_streams(Q8_0, 1, 1, w, rows, columns, x, out, out_stride);
         return 0;
     }
 #endif

@@ -43,11 +43,11 @@ INLINE int sum_of_half(const int8_t *levels) {
 static void pack_rows(const float *x, int width, int from, int to, int powers, uint8_t *packed) {
     int blocks = width / BLOCK, all = padded(width) / BLOCK;
     for (int t = from; t < to; t++) {
-        int8_t *levels = (int8_t *)(packed + t * token_bytes(width)), *quads = levels + padded(width);
-        float *scales = (float *)(quads + padded(width));
+        int8_t *levels = (int8_t *)(packed + t * token_bytes(width)), *halves = levels + padded(width);
+        float *scales = (float *)(halves + padded(width));
         int32_t *sums = (int32_t *)(scales + all), *first = sums + all, *second = first + all;
         for (int b = 0; b < all; b++) {
-            int8_t *here = levels + b * BLOCK, *quad = quads + b / LANES * GROUP_COLUMNS + quad_place(b % LANES);
+            int8_t *here = levels + b * BLOCK, *group = halves + b / LANES * GROUP_COLUMNS;
             if (b < blocks) {
                 scales[b] = quantise_block(x + (size_t)t * width + b * BLOCK, here, powers);
             } else if (repeats(width) > 1) {
@@ -57,8 +57,8 @@ static void pack_rows(const float *x, int width, int from, int to, int powers, u
                 memset(here, 0, BLOCK);
                 scales[b] = 0;
             }
-            memcpy(quad, here, BLOCK / 2);
-            memcpy(quad + 64, here + BLOCK / 2, BLOCK / 2);
+            memcpy(group + half_place(b % LANES, 0), here, BLOCK / 2);
+            memcpy(group + half_place(b % LANES, 1), here + BLOCK / 2, BLOCK / 2);
             first[b] = sum_of_half(here);
             second[b] = sum_of_half(here + BLOCK / 2);
             sums[b] = first[b] + second[b];
@@ -104,6 +104,19 @@ INLINE int32_t starting_at(float nought, int sum) {
 }
 
 #if SPLIT_SIGNS
+/*
+ * Two numbers of 16 bits, for the even and the odd pairs of some halves' columns: their levels' sum times -zero. Products with levels
+ * that are zero too high may wrap around in 16 bits, since the sum that starts from this one fits them.
+ */
+INLINE int32_t wrapping_start(const int8_t *levels, int halves, int zero) {
+    __m128i sums = _mm_setzero_si128();
+    for (int half = 0; half < halves; half++) {
+        sums = _mm_sub_epi16(sums, _mm_maddubs_epi16(_mm_set1_epi8((char)zero), _mm_loadu_si128((const __m128i *)levels + half)));
+    }
+    sums = _mm_add_epi16(sums, _mm_shuffle_epi32(sums, 0x4e));
+    return _mm_cvtsi128_si32(_mm_add_epi16(sums, _mm_shuffle_epi32(sums, 0xb1)));
+}
+
 INLINE void split_signs(const struct cell *cell, struct split_cell *split) {
     __m128i zero = _mm_setzero_si128(), below = zero;
     for (int half = 0; half < 2; half++) {
@@ -127,10 +140,15 @@ INLINE void pack_cell(const float *x, struct place place, size_t at, int powers)
     cell->start = starting_at(cell->nought, first + second);
     cell->sum = (float)(first + second) * cell->scale;
     if (powers) {
-        place.halves[at] = (struct halves){{starting_at(cell->nought, first), starting_at(cell->nought, second)}, {(float)first, (float)second}};
+        place.halves[at] = (struct halves){
+            .starts = {starting_at(cell->nought, first), starting_at(cell->nought, second)}, .sums = {(float)first, (float)second}};
     }
 #if SPLIT_SIGNS
-    if (!powers) {
+    if (powers) {
+        place.halves[at].wraps[0] = wrapping_start(cell->levels, 1, 32);
+        place.halves[at].wraps[1] = wrapping_start(cell->levels + BLOCK / 2, 1, 32);
+    } else {
+        cell->start = wrapping_start(cell->levels, 2, 16);
         split_signs(cell, place.split + at);
     }
 #endif

@@ -36,9 +36,23 @@ INLINE i16s words_of_rows(const uint8_t *const rows[], size_t at) {
 /* Some bits of each byte, or of each number; mask says of how many. */
 INLINE i16s bits_at(i16s a, int by, i16s mask) { return i_and(by ? i_shift_right(a, by) : a, mask); }
 
-/* What the panel has: level + 128, or the level as it is read, its zero not yet taken away. */
+/*
+ * Above 0 if a type's panels hold levels that are so much too high, and are summed in 16 bits that wrap around (wrapping_start in
+ * pack.h). That takes one widening for a block of levels up to 16 in magnitude, and one for each half up to 32.
+ */
+INLINE int wrapping_zero(int type) {
+    return !SPLIT_SIGNS ? 0 : type == Q4_0 || type == Q5_0 || type == MXFP4 ? 16 : type == Q3_K || type == Q6_K ? 32 : 0;
+}
+
+/* Stores the integer scales of a half: as floats, or twice in 16 bits for the widening. */
+INLINE void store_half_scales(int type, uint8_t *block, int half, i16s scales) {
+    i16s twice = i_or(i_and(scales, i_all(0xffff)), i_shift_left(scales, 16));
+    i_store(block + halves_at(type) + 64 * half, wrapping_zero(type) ? twice : i_of_bits(f_of(scales)));
+}
+
+/* What the panel has: level + 128, level + wrapping_zero, or the level as it is read, its zero not yet taken away. */
 INLINE i16s panel_levels(int type, i16s levels) {
-    int add = !UNSIGNED_WEIGHTS ? 0 : is_signed(type) ? 128 : 128 - zero_level(type);
+    int zero = UNSIGNED_WEIGHTS ? 128 : wrapping_zero(type), add = zero ? zero - zero_level(type) : 0;
     return add ? i_add_bytes(levels, i_all_bytes(add)) : levels;
 }
 
@@ -182,7 +196,7 @@ INLINE void pack_scales(int type, const uint8_t *const rows[], size_t at, uint8_
 #pragma GCC unroll 16
             for (int i = 0; i < 16; i++) {
                 i16s half = i_shift_right(i_shift_left(words[i / 4], 24 - 8 * (i % 4)), 24);
-                f_store((float *)(out[i / 2] + halves_at(type) + 64 * (i % 2)), f_of(half));
+                store_half_scales(type, out[i / 2], i % 2, half);
                 f_store((float *)(out[i / 2] + SCALES_AT), scale);
             }
             return;
@@ -196,7 +210,7 @@ INLINE void pack_scales(int type, const uint8_t *const rows[], size_t at, uint8_
             for (int i = 0; i < 16; i++) { /* four bits of the first eight bytes, two of the last four */
                 i16s low = bits_at(words[i / 4 % 2], 8 * (i % 4) + i / 8 * 4, fifteen);
                 i16s high = i_shift_left(bits_at(words[2], 8 * (i % 4) + 2 * (i / 4), i_all(3)), 4);
-                f_store((float *)(out[i / 2] + halves_at(type) + 64 * (i % 2)), f_of(i_sub(i_or(low, high), i_all(32))));
+                store_half_scales(type, out[i / 2], i % 2, i_sub(i_or(low, high), i_all(32)));
                 f_store((float *)(out[i / 2] + SCALES_AT), scale);
             }
             return;
@@ -207,7 +221,7 @@ INLINE void pack_scales(int type, const uint8_t *const rows[], size_t at, uint8_
             columns_of_rows(rows, at, words);
 #pragma GCC unroll 16
             for (int i = 0; i < 16; i++) {
-                f_store((float *)(out[i / 2] + halves_at(type) + 64 * (i % 2)), f_of(bits_at(words[i / 4], 8 * (i % 4), fifteen)));
+                store_half_scales(type, out[i / 2], i % 2, bits_at(words[i / 4], 8 * (i % 4), fifteen));
                 f_store((float *)(out[i / 2] + factors_at(type) + 64 * (i % 2)), f_of(bits_at(words[i / 4], 8 * (i % 4) + 4, fifteen)));
                 f_store((float *)(out[i / 2] + SCALES_AT), scale);
                 f_store((float *)(out[i / 2] + CONSTANTS_AT), constant);

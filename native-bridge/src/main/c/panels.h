@@ -59,15 +59,19 @@ struct step {
 };
 
 /* Whether a type reads split cells. */
-INLINE int splits_signs(int type) { return SPLIT_SIGNS && is_signed(type) && !takes_powers(type); }
+INLINE int splits_signs(int type) { return SPLIT_SIGNS && is_signed(type) && !takes_powers(type) && !wrapping_zero(type); }
+
+/* Whether the halves of a block are summed and scaled one after the other. */
+INLINE int by_halves(int type) { return has_halves(type) && !wrapping_zero(type); }
 
 /* Adds the sum of one panel and token to its lane; of a first half, keeps it. */
 INLINE void finish(int type, int half, const struct step *step, size_t apart, int i, i16s sum) {
     const uint8_t *panel = step->panel + i % PANELS * apart;
     const struct cell *x = step->x.cells + i / PANELS;
     const struct halves *halves = step->x.halves + i / PANELS;
-    f16s product = takes_powers(type) ? f_sub(f_of_bits(sum), f_all(x->nought)) : f_of(sum);
-    if (has_halves(type)) { /* sums of halves times their scales are exact: integers below 2^24, times a power of two */
+    int is_scaled = takes_powers(type) && !wrapping_zero(type); /* by starting from nought */
+    f16s product = is_scaled ? f_sub(f_of_bits(sum), f_all(x->nought)) : f_of(sum);
+    if (by_halves(type)) { /* sums of halves times their scales are exact: integers below 2^24, times a power of two */
         f16s scale = f_load(panel + halves_at(type) + 64 * half);
         if (half == 0) {
             step->products[i] = f_mul(scale, product);
@@ -77,7 +81,7 @@ INLINE void finish(int type, int half, const struct step *step, size_t apart, in
     }
     f16s scale = f_load(panel + SCALES_AT);
     float x_scale = splits_signs(type) ? step->x.split[i / PANELS].scale : x->scale;
-    f16s lane = f_fma(product, takes_powers(type) ? scale : f_mul(scale, f_all(x_scale)), step->before[i]);
+    f16s lane = f_fma(product, is_scaled ? scale : f_mul(scale, f_all(x_scale)), step->before[i]);
     if (has_constant(type)) {
         f16s total = f_all(x->sum);
         if (type == Q2_K) { /* of each half, times its factor: exact */
@@ -109,6 +113,35 @@ INLINE void take_split_step(int count, const struct step *step, i16s sums[]) {
         }
     }
 }
+
+/* A step's sums of a type that has a wrapping_zero. Widening applies the scales of the halves. */
+INLINE void take_wrapping_step(int type, int count, const struct step *step, i16s sums[]) {
+    int parts = 1 + has_halves(type);
+#pragma GCC unroll 2
+    for (int part = 0; part < parts; part++) {
+        i16s narrow[TILE];
+#pragma GCC unroll 8
+        for (int t = 0; t < count; t++) {
+            narrow[t] = i_all(has_halves(type) ? step->x.halves[t].wraps[part] : step->x.cells[t].start);
+        }
+#pragma GCC unroll 8
+        for (int j = 4 * part; j < 4 * part + 8 / parts; j++) {
+            i16s weights = i_load(step->panel + 64 * j);
+#pragma GCC unroll 8
+            for (int t = 0; t < count; t++) {
+                i16s four = four_of(step->x.cells[t].levels + 4 * j);
+                narrow[t].a = add_in_16(narrow[t].a, sums_of_two(weights.a, four.a));
+                narrow[t].b = add_in_16(narrow[t].b, sums_of_two(weights.b, four.b));
+            }
+        }
+        i16s factors = has_halves(type) ? i_load(step->panel + halves_at(type) + 64 * part) : i_all(0x10001);
+#pragma GCC unroll 8
+        for (int t = 0; t < count; t++) {
+            i16s wide = {now(_mm256_madd_epi16(narrow[t].a, factors.a)), now(_mm256_madd_epi16(narrow[t].b, factors.b))};
+            sums[t] = part == 0 ? wide : i_add(sums[t], wide);
+        }
+    }
+}
 #endif
 
 /* A step's sums; those of the former step, if there is one, are finished on the way. */
@@ -117,6 +150,10 @@ INLINE void take_step(int type, int half, int count, const struct step *step, i1
 #if SPLIT_SIGNS
     if (splits_signs(type)) {
         take_split_step(count, step, sums);
+        return;
+    }
+    if (wrapping_zero(type)) {
+        take_wrapping_step(type, count, step, sums);
         return;
     }
 #endif
@@ -164,9 +201,9 @@ INLINE void take_step(int type, int half, int count, const struct step *step, i1
 /* Makes the compiler complete all integer sums before it scales one: it would put long chains of waiting instructions in a row. */
 INLINE void complete_sums(int type, int count, i16s sums[]) {
 #if SPLIT_SIGNS
-#pragma GCC unroll 4
+#pragma GCC unroll 8
     for (int t = 0; t < count; t++) {
-        if (!has_halves(type)) {
+        if (!by_halves(type)) {
             __asm__ volatile("" : "+x"(sums[t].a), "+x"(sums[t].b)::"memory");
         }
     }
@@ -253,7 +290,7 @@ INLINE void panel_tile(int type, int count, const uint8_t *panel, size_t apart, 
                     ask_ahead(&ahead);
                     struct step step = {panel, tokens_on(x, t), before + t * PANELS, of_lane + t * PANELS, products};
 #pragma GCC unroll 2
-                    for (int half = 0; half < 1 + has_halves(type); half++) {
+                    for (int half = 0; half < 1 + by_halves(type); half++) {
                         take_step(type, half, together, &step, sums[0], NULL, NULL, apart);
                         complete_sums(type, together, sums[0]);
 #pragma GCC unroll 16

@@ -12,7 +12,7 @@
 #endif
 
 /* Counts up when the meaning of an exported symbol changes; a library of another version is not used. */
-#define SHOAL_VERSION 4
+#define SHOAL_VERSION 5
 
 EXPORT int32_t shoal_version(void);
 
@@ -59,8 +59,11 @@ EXPORT int32_t shoal_attend(int32_t level, int32_t cache, const int64_t *pages, 
                             int32_t first_position, int32_t rows, int32_t heads, const float *queries, float *out, int32_t stride,
                             float scale, int32_t window, float cap, const float *sinks, void *scratch);
 
-/* gates[i] = silu(gates[i]) * up[i], or gelu's, for i below count, to the bits of Exponential.java. */
-EXPORT void shoal_gate(int32_t level, int32_t gelu, float *gates, const float *up, int32_t count);
+/* In the order of Op.Gating, which has the formulas. */
+enum { GATE_SILU, GATE_GELU, GATE_CLAMPED_SILU };
+
+/* gates[i] = the gating of gates[i] and up[i], for i below count, to the bits of Exponential.java. */
+EXPORT void shoal_gate(int32_t level, int32_t gating, float *gates, const float *up, int32_t count);
 
 /* In the order of SumOrder.java. */
 EXPORT float shoal_sum_of_squares(int32_t level, const float *values, int32_t count);
@@ -132,7 +135,7 @@ struct level {
     int (*multiply)(int layout, int type, const uint8_t *w, int rows, int columns, const void *x, int tokens, float *out, int out_stride,
                     uint8_t *scratch);
     int (*attend)(int cache, const struct attention *block, float *scratch);
-    void (*gate)(int gelu, float *gates, const float *up, int count);
+    void (*gate)(int gating, float *gates, const float *up, int count);
     float (*sum_of_squares)(const float *values, int count);
     void (*map)(int function, float a, float b, const float *x, const float *y, float *out, int width, int rows);
     void (*recur)(struct recurrence r, float *scratch);

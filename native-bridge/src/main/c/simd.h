@@ -22,15 +22,19 @@
 #define INLINE static inline __attribute__((always_inline))
 
 /*
- * Prefetches weights that a stream reaches in AHEAD bytes. On x86 they go to L2, since streams are a third faster that
- * way (docs/adr/0038).
+ * Prefetches weights that a stream reaches in AHEAD bytes. With AVX-512 they go to L2, which is a third faster there. With AVX2 a short
+ * distance leaves the far reading to the processor, which has more loads under way than a program can (docs/adr/0038).
  */
-#ifdef __aarch64__
-enum { AHEAD = 768 };
-INLINE void ask(const uint8_t *p) { _mm_prefetch((const char *)p + AHEAD, _MM_HINT_T0); }
-#else
+#ifdef __AVX512F__
 enum { AHEAD = 2048 };
 INLINE void ask(const uint8_t *p) { _mm_prefetch((const char *)p + AHEAD, _MM_HINT_T1); }
+#else
+#ifdef __aarch64__
+enum { AHEAD = 768 };
+#else
+enum { AHEAD = 384 };
+#endif
+INLINE void ask(const uint8_t *p) { _mm_prefetch((const char *)p + AHEAD, _MM_HINT_T0); }
 #endif
 
 /* Lane i += i + 4, then + 2, + 1. */
@@ -294,6 +298,14 @@ INLINE float f_tree(f16s a) { return tree_of_eight(_mm256_add_ps(a.a, a.b)); }
 
 INLINE i16s i_all_bytes(int a) { return i_all((int)((a & 255) * 0x01010101u)); }
 
+/* Keeps the compiler from putting a result off, which would take it more registers than there are. */
+INLINE __m256i now(__m256i result) {
+#ifdef __x86_64__
+    __asm__("" : "+x"(result));
+#endif
+    return result;
+}
+
 /*
  * Per 32-bit lane: sum + four products of bytes. With VNNI weights are unsigned (level + 128) and the sum starts from -128 times the
  * sum of the activations; without it weights are signed, and their sign goes over to the activation, so that no sum of two products
@@ -312,11 +324,6 @@ INLINE __m256i dot4(__m256i sum, __m256i weights, __m256i x) {
 }
 #else
 #define UNSIGNED_WEIGHTS 0
-/* Keeps the compiler from putting sums off, which would take it more registers than there are. */
-INLINE __m256i now(__m256i sum) {
-    __asm__("" : "+x"(sum));
-    return sum;
-}
 INLINE __m256i dot4(__m256i sum, __m256i weights, __m256i x) {
     __m256i pairs = _mm256_maddubs_epi16(_mm256_abs_epi8(weights), _mm256_sign_epi8(x, weights));
     return now(_mm256_add_epi32(sum, _mm256_madd_epi16(pairs, _mm256_set1_epi16(1))));

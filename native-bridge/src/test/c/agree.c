@@ -84,15 +84,15 @@ static void attention(int level) {
     free(numbers), free(of_heads), free(queries), free(memory), free(pages), free(out), free(scratch);
 }
 
-/* Both gates, one after the other, and the sum of squares. */
+/* All gatings, one after the other, and the sum of squares. */
 static void elements(int level) {
     int count = number();
     float *gates = next(sizeof(float) * count), *up = next(sizeof(float) * count), *out = room(sizeof(float) * count);
-    for (int gelu = 0; gelu < 2; gelu++) {
+    for (int gating = GATE_SILU; gating <= GATE_CLAMPED_SILU; gating++) {
         for (int i = 0; i < count; i++) {
             out[i] = gates[i];
         }
-        shoal_gate(level, gelu, out, up, count);
+        shoal_gate(level, gating, out, up, count);
         fwrite(out, sizeof(float), (size_t)count, stdout);
     }
     float sum = shoal_sum_of_squares(level, up, count);

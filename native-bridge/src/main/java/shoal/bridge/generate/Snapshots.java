@@ -15,6 +15,10 @@ public final class Snapshots {
             return;
         }
         memory.truncate(slice.firstPosition());
+        dropUnlisted(memory, lengths);
+    }
+
+    public static void dropUnlisted(SequenceMemory memory, List<Integer> lengths) {
         for (int length : memory.snapshots()) {
             if (!lengths.contains(length)) {
                 memory.dropSnapshot(length);

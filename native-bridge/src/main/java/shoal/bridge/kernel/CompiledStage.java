@@ -30,6 +30,11 @@ public interface CompiledStage extends AutoCloseable {
         throw new UnsupportedOperationException("these kernels compute whole stages alone");
     }
 
+    /** Whether a batch that is {@linkplain #begin begun} layer by layer is as fast as one that is run whole. */
+    default boolean pausesFreely() {
+        return false;
+    }
+
     /**
      * Computes one routed expert for another machine, unweighted. Any thread may call it, also while a batch runs.
      *

@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** The pages that one sequence holds of one pool, by position. A sliding window leaves holes. */
@@ -14,6 +15,9 @@ final class PageTable<B> {
     private final long pageBytes;
     private final List<@Nullable B> pages = new ArrayList<>();
 
+    /** Null after a page has come or gone. Attention asks for them once for each layer and head, and from many threads. */
+    private volatile long @Nullable [] addresses;
+
     /** @param pageBytes 0 makes a table that stays empty */
     PageTable(BlockPool<B> pool, long pageBytes) {
         this.pool = pool;
@@ -22,6 +26,20 @@ final class PageTable<B> {
 
     B at(int position) {
         return Objects.requireNonNull(pages.get(position / PAGE), "the page has left the window");
+    }
+
+    /** The address of each page, and 0 for a hole. */
+    long[] addresses(ToLongFunction<B> addressOf) {
+        long[] known = addresses;
+        if (known == null) {
+            known = new long[pages.size()];
+            for (int i = 0; i < known.length; i++) {
+                B page = pages.get(i);
+                known[i] = page == null ? 0 : addressOf.applyAsLong(page);
+            }
+            addresses = known;
+        }
+        return known;
     }
 
     /** The pages of positions first..end-1. */
@@ -51,8 +69,10 @@ final class PageTable<B> {
             }
             B page = pages.get(i);
             if (page == null) {
+                addresses = null;
                 pages.set(i, pool.take());
             } else if (pool.isShared(page)) {
+                addresses = null;
                 pages.set(i, pool.copyOf(page));
                 pool.giveBack(page);
             }
@@ -94,6 +114,7 @@ final class PageTable<B> {
 
     private void release(@Nullable B page) {
         if (page != null) {
+            addresses = null;
             pool.giveBack(page);
         }
     }

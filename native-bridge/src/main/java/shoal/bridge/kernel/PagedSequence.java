@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 
@@ -86,6 +87,11 @@ public abstract class PagedSequence<B> implements SequenceMemory {
     /** The pages of a pool that hold positions first..end-1; none if the shape has no part there. */
     public List<B> blocks(CachePart.Pool pool, int first, int end) {
         return (pool == CachePart.Pool.WINDOW ? window : pages).between(first, end);
+    }
+
+    /** The address of each page of a pool, and 0 for those that have left the window. The caller must not change them. */
+    protected long[] addresses(CachePart.Pool pool, ToLongFunction<B> addressOf) {
+        return (pool == CachePart.Pool.WINDOW ? window : pages).addresses(addressOf);
     }
 
     /** The first position of the first window page that the token at a position reads. */

@@ -14,4 +14,7 @@ public interface PausedBatch {
      * @throws NoNumberException as {@link CompiledStage#run}
      */
     void goOn(int layers);
+
+    /** Gives up a batch that is not done. Its positions then hold nothing of use, so the caller cuts them off. */
+    default void abandon() {}
 }

@@ -321,6 +321,11 @@ public final class Stage implements AutoCloseable {
             look();
         }
 
+        /** As {@link PausedBatch#abandon}. */
+        public void abandon() {
+            paused.abandon();
+        }
+
         private void look() {
             if (isDone() && !isFinite(output, outputBytes)) {
                 throw notFinite(cache, !isInputFinite, range.count());

@@ -120,8 +120,11 @@ class InvarianceTest {
     @ValueSource(ints = {1, 3, 5})
     void threadsChangeNothing(int threads) throws IOException {
         try (ModelFile model = model("stories-q8_0.gguf");
+                ModelFile mixture = model("stories-moe-q8_0.gguf");
                 Kernels other = open(null, threads)) {
             assertArrayEquals(logits(model, kernels, 1, 1000), logits(model, other, 1, 1000));
+            // Few tokens' experts are fused, and a prompt's are not.
+            assertArrayEquals(logits(mixture, kernels, 1, 1000), logits(mixture, other, 1, threads));
         }
     }
 

@@ -133,7 +133,7 @@ class NativeAgreementTest {
     void addsTheGreatestLevelsAsTheOracle(InstructionSet level, GgmlType type) {
         HostOperations operations = operations(level);
         int columns = 1024;
-        for (int filling : new int[] {0xff, 0x7f, 0x80}) {
+        for (int filling : new int[] {0xff, 0x7f, 0x80, 0x77, 0}) {
             Random filled = new Random(SEED) {
                 @Override
                 public void nextBytes(byte[] bytes) {

@@ -103,16 +103,18 @@ final class NativeCases implements HostOperations {
         answers.add(out);
     }
 
-    /** Both gates, and the sum of squares of what they are multiplied with. */
+    /** All gatings, and the sum of squares of what they are multiplied with. */
     void elements(float[] gates, float[] up) {
         int size = gates.length;
-        float[] answer = new float[2 * size + 1];
-        System.arraycopy(gates, 0, answer, 0, size);
-        scalar.gate(answer, up, Op.Gating.SILU, 0, size);
-        float[] gelu = gates.clone();
-        scalar.gate(gelu, up, Op.Gating.GELU, 0, size);
-        System.arraycopy(gelu, 0, answer, size, size);
-        answer[2 * size] = scalar.sumOfSquares(up, 0, size);
+        float[] answer = new float[Op.Gating.values().length * size + 1];
+        int at = 0;
+        for (Op.Gating gating : Op.Gating.values()) {
+            float[] gated = gates.clone();
+            scalar.gate(gated, up, gating, 0, size);
+            System.arraycopy(gated, 0, answer, at, size);
+            at += size;
+        }
+        answer[at] = scalar.sumOfSquares(up, 0, size);
         add(2, size);
         add(gates, 0, size);
         add(up, 0, size);

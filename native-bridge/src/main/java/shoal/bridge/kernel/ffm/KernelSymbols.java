@@ -14,6 +14,7 @@ import java.util.List;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.library.NativeLibrary;
@@ -211,9 +212,9 @@ final class KernelSymbols {
         }
     }
 
-    void gate(InstructionSet level, boolean gelu, MemorySegment gates, MemorySegment up, int count) {
+    void gate(InstructionSet level, Op.Gating gating, MemorySegment gates, MemorySegment up, int count) {
         try {
-            gate.invokeExact(level.ordinal(), gelu ? 1 : 0, gates, up, count);
+            gate.invokeExact(level.ordinal(), gating.ordinal(), gates, up, count);
         } catch (Throwable failure) {
             throw unexpected(failure);
         }

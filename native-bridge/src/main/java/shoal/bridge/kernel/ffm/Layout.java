@@ -32,7 +32,7 @@ public enum Layout {
     private static int mostForRows(GgmlType type, int columns) {
         return switch (type) {
             case Q8_0 -> 3;
-            case Q3_K, Q5_K -> 2;
+            case Q3_K, Q4_K, Q5_K -> 2;
             default -> type.blockValues() == 256 ? 1 : columns < 256 ? 3 : 2;
         };
     }
@@ -43,6 +43,7 @@ public enum Layout {
             case Q8_0, IQ4_NL, IQ4_XS -> Math.min(7, 3 + columns / 1024); // Levels of 8 bits take twice the products.
             case Q2_K, Q3_K, Q6_K, IQ2_S, IQ2_XS, IQ1_M -> 4 + columns / 64; // Panels scale each half of a block.
             case Q4_K, Q5_K -> Math.min(24, 4 + columns / 160);
+            case MXFP4 -> 8;
             default -> Math.min(20, 3 + columns / 256);
         };
     }

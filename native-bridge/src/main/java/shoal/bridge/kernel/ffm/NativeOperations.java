@@ -161,10 +161,9 @@ public final class NativeOperations implements HostOperations {
             throw new IllegalStateException(
                     tokens + " rows of activations are to be multiplied, " + x.packedRows(layout) + " are prepared");
         }
-        MemorySegment activations =
-                blocks ? x.room(symbols.packedBytes(x.width(), tokens)) : MemorySegment.ofArray(x.values());
+        MemorySegment activations = blocks ? x.room(0) : MemorySegment.ofArray(x.values());
         MemorySegment results = MemorySegment.ofArray(out);
-        MemorySegment room = scratch.get().room(symbols.scratchBytes(w.columns()));
+        MemorySegment room = scratch.get().forRows(w.columns(), symbols);
         int step = rowsPerCall(w, tokens);
         for (int row = 0; row < rowCount; row += step) {
             int rows = Math.min(step, rowCount - row);
@@ -234,7 +233,8 @@ public final class NativeOperations implements HostOperations {
         symbols.attend(
                 level,
                 block,
-                own.addresses(sequence, block.layer(), first, pages),
+                MemorySegment.ofArray(sequence.pageAddresses(block.layer()))
+                        .asSlice((long) Long.BYTES * first, (long) Long.BYTES * pages),
                 slice(block.queries(), block.start()),
                 slice(block.out(), block.start()),
                 sinks == null ? MemorySegment.NULL : slice(sinks, block.firstHead()),
@@ -248,14 +248,8 @@ public final class NativeOperations implements HostOperations {
 
     @Override
     public void gate(float[] gate, float[] up, Op.Gating gating, int from, int to) {
-        switch (gating) {
-            case SILU, GELU -> {
-                for (int at = from; at < to; at += CALL_ELEMENTS) {
-                    int count = Math.min(CALL_ELEMENTS, to - at);
-                    symbols.gate(level, gating == Op.Gating.GELU, slice(gate, at), slice(up, at), count);
-                }
-            }
-            case CLAMPED_SILU -> others.gate(gate, up, gating, from, to);
+        for (int at = from; at < to; at += CALL_ELEMENTS) {
+            symbols.gate(level, gating, slice(gate, at), slice(up, at), Math.min(CALL_ELEMENTS, to - at));
         }
     }
 
@@ -310,7 +304,7 @@ public final class NativeOperations implements HostOperations {
     /** One thread's scratch space. It only grows, and is freed with the thread. */
     private static final class Scratch {
         private MemorySegment room = MemorySegment.NULL;
-        private long[] addresses = new long[0];
+        private int mostColumns;
 
         /** At least so many bytes outside the heap, aligned to 64. */
         MemorySegment room(long bytes) {
@@ -320,16 +314,13 @@ public final class NativeOperations implements HostOperations {
             return room;
         }
 
-        /** Where so many pages of a sequence lie, from page first on. */
-        MemorySegment addresses(HostSequence sequence, int part, int first, int count) {
-            if (addresses.length < count) {
-                addresses = new long[2 * count];
+        /** Room for multiplying rows of so many columns. */
+        MemorySegment forRows(int columns, KernelSymbols symbols) {
+            if (columns > mostColumns) {
+                room(symbols.scratchBytes(columns));
+                mostColumns = columns;
             }
-            for (int i = 0; i < count; i++) {
-                addresses[i] = sequence.page(part, (first + i) * HostSequence.PAGE_POSITIONS)
-                        .address();
-            }
-            return MemorySegment.ofArray(addresses);
+            return room;
         }
     }
 }

@@ -45,6 +45,33 @@ record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op
         return up.weights().columns();
     }
 
+    /** Of an expert's inner rows. */
+    int width() {
+        return down.weights().columns();
+    }
+
+    /** Without gating, this is where the ups begin. */
+    int firstGateRow(int expert) {
+        return expert * (up.weights().rows() / experts);
+    }
+
+    int firstUpRow(int expert) {
+        return firstGateRow(expert + 1) - width();
+    }
+
+    /** Makes inner values from..to-1 of the gates, in their place. It may change the ups, and reads them only with gating. */
+    void activate(HostOperations operations, float[] gates, float[] ups, int from, int to) {
+        if (gating == null) {
+            operations.map(ElementMap.SQUARED_RELU, 0, 0, gates, from, to);
+            return;
+        }
+        if (Float.isFinite(limit)) {
+            operations.map(ElementMap.CLAMP, Float.NEGATIVE_INFINITY, limit, gates, from, to);
+            operations.map(ElementMap.CLAMP, -limit, limit, ups, from, to);
+        }
+        operations.gate(gates, ups, gating, from, to);
+    }
+
     /** A layer of this one paged expert. */
     ExpertLayer only(ExpertPaging.Resident expert) {
         return new ExpertLayer(1, only(gate, expert), only(up, expert), only(down, expert), gating, limit);

@@ -1,6 +1,7 @@
 package shoal.bridge.kernel.host;
 
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -74,20 +75,30 @@ final class HostExperts {
         }
 
         void scatter(int chosen, float[] results) {
+            scatter(chosen, results, 0, layer.hidden());
+        }
+
+        /** Only columns from..to-1. */
+        void scatter(int chosen, float[] results, int from, int to) {
             int hidden = layer.hidden();
             for (int i = 0; i < tokens(chosen); i++) {
-                System.arraycopy(results, i * hidden, parts, (int) order[starts[chosen] + i] * hidden, hidden);
+                System.arraycopy(
+                        results, i * hidden + from, parts, (int) order[starts[chosen] + i] * hidden + from, to - from);
             }
         }
     }
 
+    /** One of a work's chosen experts, as a number in the layer that has its weights: a paged expert is a layer of its own. */
+    record Task(int chosen, ExpertLayer layer, int expert) {}
+
     /** With fewer, one expert that many tokens choose would keep the other threads waiting. */
     private static final int EXPERTS_PER_THREAD = 8;
 
-    private record Purpose(String name, int width) {}
-
     private final Map<Thread, ExpertArithmetic> alone = new ConcurrentHashMap<>();
-    private final Map<Purpose, HostBuffer> scratch = new HashMap<>();
+    private final BuffersByWidth routerLogits = new BuffersByWidth();
+    private final BuffersByWidth routerChoices = new BuffersByWidth();
+    private final BuffersByWidth results = new BuffersByWidth();
+    private final FusedExperts fused;
     private final ExpertArithmetic together;
     private final ExpertLookahead lookahead;
     private final MatrixProducts products;
@@ -105,6 +116,7 @@ final class HostExperts {
         this.lookahead = lookahead;
         products = new MatrixProducts(operations, pool);
         together = new ExpertArithmetic(operations, pool, offload);
+        fused = new FusedExperts(operations, pool);
     }
 
     void run(Op op, BatchRows tokens) {
@@ -134,9 +146,9 @@ final class HostExperts {
     }
 
     private float[] route(Op.Experts op, int rows) {
-        HostBuffer logits = scratch("logits", op.experts());
+        HostBuffer logits = routerLogits.of(op.experts());
         products.multiply(List.of(ExpertArithmetic.product(op.router(), 0, logits)), slots.buffer(op.in()), rows);
-        float[] choices = scratch("choices", 2 * op.used()).overwrite(rows);
+        float[] choices = routerChoices.of(2 * op.used()).overwrite(rows);
         var router = new Router(Routing.plain(Routing.Score.SOFTMAX, op.normalise()), op.experts(), op.used());
         for (int t = 0; t < rows; t++) {
             router.route(logits.values(), t, 0, choices);
@@ -150,20 +162,27 @@ final class HostExperts {
         long[] order = new long[rows * used];
         Arrays.setAll(order, i -> (long) choices[i / used * 2 * used + i % used] << Integer.SIZE | i);
         Arrays.sort(order);
-        float[] parts = scratch("parts", hidden).overwrite(order.length);
-        int[] starts = IntStream.rangeClosed(0, order.length)
-                .filter(i -> i == 0 || i == order.length || order[i] >> Integer.SIZE != order[i - 1] >> Integer.SIZE)
-                .toArray();
-        return new Work(layer, slots.read(in), choices, order, starts, used, parts, out);
+        float[] parts = results.of(hidden).overwrite(order.length);
+        int[] starts = new int[order.length + 1];
+        int chosen = 0;
+        for (int i = 1; i <= order.length; i++) {
+            if (i == order.length || order[i] >> Integer.SIZE != order[i - 1] >> Integer.SIZE) {
+                starts[++chosen] = i;
+            }
+        }
+        return new Work(layer, slots.read(in), choices, order, Arrays.copyOf(starts, chosen + 1), used, parts, out);
     }
 
     /** Runs those of the chosen experts that the caller is responsible for, and returns how many that were. */
     int runOwn(Work work, int rows, IntPredicate isOwn) {
-        int[] own = IntStream.range(0, work.starts().length - 1)
-                .filter(chosen -> isOwn.test(work.expert(chosen)))
-                .toArray();
-        forEach(own.length, rows, (i, arithmetic) -> run(work, own[i], work.layer(), work.expert(own[i]), arithmetic));
-        return own.length;
+        var own = new ArrayList<Task>();
+        for (int chosen = 0; chosen < work.starts().length - 1; chosen++) {
+            if (isOwn.test(work.expert(chosen))) {
+                own.add(new Task(chosen, work.layer(), work.expert(chosen)));
+            }
+        }
+        run(work, own, rows);
+        return own.size();
     }
 
     /** Adds up the results of all chosen experts. */
@@ -202,10 +221,7 @@ final class HostExperts {
                         each);
             }
         }
-        forEach(
-                work.starts().length - 1,
-                rows,
-                (chosen, arithmetic) -> run(work, chosen, layer, work.expert(chosen), arithmetic));
+        runOwn(work, rows, _ -> true);
     }
 
     /** @param asked runs once the experts are asked for, so that prefetches queue behind them */
@@ -253,16 +269,13 @@ final class HostExperts {
         try (ExpertPaging.Turn turn = paged.paging().need(paged.layer(), wanted)) {
             asked.run();
             while (turn.awaited().length > 0) {
-                List<? extends ExpertPaging.Resident> ready = next(turn, work, paged, tokens);
-                forEach(
-                        ready.size(),
-                        tokens.count(),
-                        (i, arithmetic) -> run(
-                                work,
-                                Arrays.binarySearch(experts, ready.get(i).expert()),
-                                work.layer().only(ready.get(i)),
-                                0,
-                                arithmetic));
+                List<Task> ready = next(turn, work, paged, tokens).stream()
+                        .map(each -> new Task(
+                                Arrays.binarySearch(experts, each.expert()),
+                                work.layer().only(each),
+                                0))
+                        .toList();
+                run(work, ready, tokens.count());
             }
         }
     }
@@ -282,33 +295,27 @@ final class HostExperts {
         }
     }
 
-    private interface Body {
-        void run(int index, ExpertArithmetic arithmetic);
-    }
-
-    private void forEach(int experts, int rows, Body body) {
-        if (rows == 1 ? experts % pool.threads() == 0 : experts >= EXPERTS_PER_THREAD * pool.threads()) {
-            // Threads that take whole experts meet once for the layer, and not several times for each expert.
+    private void run(Work work, List<Task> tasks, int rows) {
+        if (tasks.size() >= EXPERTS_PER_THREAD * pool.threads() && rows > 1) {
+            // Threads that take whole experts meet once for the layer, and each keeps its expert's rows in its cache.
             pool.run(
-                    experts,
-                    i -> body.run(
-                            i,
+                    tasks.size(),
+                    i -> run(
+                            work,
+                            tasks.get(i),
                             alone.computeIfAbsent(
                                     Thread.currentThread(),
                                     _ -> new ExpertArithmetic(operations, new ComputePool(1), offload))));
+        } else if (!tasks.isEmpty() && offload == Offload.NONE && FusedExperts.takes(work.layer(), rows)) {
+            fused.run(work, tasks, rows);
         } else {
-            for (int i = 0; i < experts; i++) {
-                body.run(i, together);
-            }
+            tasks.forEach(task -> run(work, task, together));
         }
     }
 
-    private static void run(Work work, int chosen, ExpertLayer layer, int expert, ExpertArithmetic arithmetic) {
-        work.gather(chosen, arithmetic.input(layer.hidden(), work.tokens(chosen)));
-        work.scatter(chosen, arithmetic.run(layer, expert, work.tokens(chosen)));
-    }
-
-    private HostBuffer scratch(String name, int width) {
-        return scratch.computeIfAbsent(new Purpose(name, width), purpose -> new HostBuffer(purpose.width()));
+    private static void run(Work work, Task task, ExpertArithmetic arithmetic) {
+        int tokens = work.tokens(task.chosen());
+        work.gather(task.chosen(), arithmetic.input(task.layer().hidden(), tokens));
+        work.scatter(task.chosen(), arithmetic.run(task.layer(), task.expert(), tokens));
     }
 }

@@ -9,6 +9,9 @@ import java.util.List;
 import shoal.bridge.kernel.BlockPool;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.library.LargePages;
+import shoal.bridge.library.NativeAccess;
+import shoal.bridge.library.UntouchedMemory;
 
 /**
  * The pages, or states, of all sequences of a stage, outside the heap. Sequences may share a page, which is then
@@ -16,7 +19,10 @@ import shoal.bridge.kernel.CacheShape;
  * thread-safe.
  */
 final class HostPages implements BlockPool<HostPages.Page> {
-    private static final long SLAB_BYTES = 1 << 20;
+    /** Several large pages. Attention reads a few kilobytes of each cache page, and in small pages it would look each address up. */
+    private static final long SLAB_BYTES = 4L * LargePages.BYTES;
+
+    private static final long STATE_SLAB_BYTES = 1 << 20;
     private static final int MAX_SLAB_PAGES = 64;
 
     /** Each step of speculative decoding takes and frees a state for each guess, and fresh memory would cost page faults each time. */
@@ -34,7 +40,8 @@ final class HostPages implements BlockPool<HostPages.Page> {
         this.shape = shape;
         spareSlabs = pool == CachePart.Pool.STATES ? SPARE_STATES : 1;
         pageBytes = shape.blockBytes(pool);
-        slabPages = Math.clamp(SLAB_BYTES / Math.max(1, pageBytes), 1, MAX_SLAB_PAGES);
+        long slabBytes = pool == CachePart.Pool.STATES ? STATE_SLAB_BYTES : SLAB_BYTES;
+        slabPages = Math.clamp(slabBytes / Math.max(1, pageBytes), 1, MAX_SLAB_PAGES);
     }
 
     /** Keys and values of some positions, and how many sequences hold them. */
@@ -58,7 +65,10 @@ final class HostPages implements BlockPool<HostPages.Page> {
         private final Deque<Page> free = new ArrayDeque<>();
 
         Slab(int pages, long pageBytes) {
-            MemorySegment memory = arena.allocate(pages * pageBytes, 64);
+            long bytes = pages * pageBytes;
+            MemorySegment memory = bytes >= LargePages.BYTES && NativeAccess.isAllowed()
+                    ? UntouchedMemory.allocate(bytes, arena)
+                    : arena.allocate(bytes, 64);
             for (int i = 0; i < pages; i++) {
                 free.addLast(new Page(this, memory.asSlice(i * pageBytes, pageBytes)));
             }

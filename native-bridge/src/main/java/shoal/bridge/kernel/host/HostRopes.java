@@ -1,17 +1,18 @@
 package shoal.bridge.kernel.host;
 
-import java.util.HashMap;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 
 /** Rotary position embedding. A batch's angles are computed once for all layers. */
 final class HostRopes {
-    private record Key(RopeTable table, int shift, @Nullable Slot offsets) {}
+    /** Those of the batch for one kind of rotation. */
+    private record Angles(RowOp.Rotate like, float[] turns) {}
 
-    private final Map<Key, float[]> angles = new HashMap<>();
+    private final List<Angles> angles = new ArrayList<>();
     private final HostSlots slots;
     private final ComputePool pool;
 
@@ -27,7 +28,7 @@ final class HostRopes {
 
     void rotate(RowOp.Rotate op, int heads, BatchRows rows) {
         RopeTable table = op.table();
-        float[] turns = angles.computeIfAbsent(new Key(table, op.shift(), op.offsets()), key -> turns(key, rows));
+        float[] turns = turns(op, rows);
         float[] values = slots.change(op.values());
         int pairs = table.pairs();
         boolean neighbours = table.pairing() == RopeTable.Pairing.NEIGHBOURS;
@@ -51,10 +52,23 @@ final class HostRopes {
         });
     }
 
+    private float[] turns(RowOp.Rotate op, BatchRows rows) {
+        for (int i = 0; i < angles.size(); i++) {
+            RowOp.Rotate like = angles.get(i).like();
+            if (Objects.equals(like.table(), op.table())
+                    && like.shift() == op.shift()
+                    && Objects.equals(like.offsets(), op.offsets())) {
+                return angles.get(i).turns();
+            }
+        }
+        angles.add(new Angles(op, computeTurns(op, rows)));
+        return angles.getLast().turns();
+    }
+
     /** Per token and pair cosine and sine. StrictMath, since Math may differ in the last bit from machine to machine. */
-    private float[] turns(Key key, BatchRows rows) {
-        RopeTable table = key.table();
-        Slot offsets = key.offsets();
+    private float[] computeTurns(RowOp.Rotate op, BatchRows rows) {
+        RopeTable table = op.table();
+        Slot offsets = op.offsets();
         int pairs = table.pairs();
         float[] turns = new float[2 * rows.count() * pairs];
         pool.ranges(rows.count(), pool.pieces(100L * rows.count() * pairs), (from, to) -> {
@@ -62,7 +76,7 @@ final class HostRopes {
                 int own = rows.position(t);
                 for (int i = 0; i < pairs; i++) {
                     long offset = offsets == null ? 0 : (int) slots.read(offsets)[3 * t + i % 3];
-                    double angle = Math.clamp(own + offset + key.shift(), 0, own) * table.frequencies()[i];
+                    double angle = Math.clamp(own + offset + op.shift(), 0, own) * table.frequencies()[i];
                     turns[2 * (t * pairs + i)] = (float) StrictMath.cos(angle) * table.magnitude();
                     turns[2 * (t * pairs + i) + 1] = (float) StrictMath.sin(angle) * table.magnitude();
                 }

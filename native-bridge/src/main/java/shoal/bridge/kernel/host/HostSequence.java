@@ -76,6 +76,11 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         return block(shape.part(part).pool(), position).memory();
     }
 
+    /** Where each of one part's pages lies. The caller must not change the array. */
+    public long[] pageAddresses(int part) {
+        return addresses(shape.part(part).pool(), page -> page.memory().address());
+    }
+
     public int headSize(int part) {
         return shape.part(part).size();
     }

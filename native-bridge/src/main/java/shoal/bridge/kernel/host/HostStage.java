@@ -3,6 +3,7 @@ package shoal.bridge.kernel.host;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,9 @@ final class HostStage implements CompiledStage {
     private final HostInterpreter interpreter;
     private final SingleExperts singleExperts;
     private final ProgramCut cut;
+
+    /** By layer, as paused batches have needed them. */
+    private final Map<Integer, Entrance> entrances = new HashMap<>();
 
     /** Operations from this one on write no cache, so they run only for the tokens whose logits are wanted. */
     private final int firstReadOnly;
@@ -135,12 +139,29 @@ final class HostStage implements CompiledStage {
         return begun;
     }
 
+    /** A paused batch gets no help from a group. */
+    @Override
+    public boolean pausesFreely() {
+        return leader == null;
+    }
+
+    /** A layer's first operation, and what it and later ones need of the layers before. */
+    private record Entrance(int operation, List<Slot> carried) {}
+
+    private Entrance entrance(int layer) {
+        return entrances.computeIfAbsent(
+                layer,
+                _ -> new Entrance(
+                        cut.start(layer), layer < program.cache().layers() ? cut.carriedInto(layer) : List.of()));
+    }
+
     /** Keeps what the next layer needs, while other batches use the stage's buffers. */
     private final class Paused implements PausedBatch {
         private final StageBatch batch;
         private final BatchRows rows;
         private final Map<Slot, float[]> carried = new HashMap<>();
         private int layers;
+        private boolean isReleased;
 
         Paused(StageBatch batch, BatchRows rows) {
             this.rows = rows;
@@ -169,17 +190,41 @@ final class HostStage implements CompiledStage {
             }
         }
 
+        @Override
+        public void abandon() {
+            synchronized (HostStage.this) {
+                if (!isReleased) {
+                    isReleased = true;
+                    rows.release();
+                }
+            }
+        }
+
         private void compute(int upTo) {
-            interpreter.compute(program.body().subList(cut.start(layers), cut.start(upTo)), rows.count(), batch, rows);
-            layers = upTo;
-            carried.clear();
-            if (upTo == program.cache().layers()) {
-                finish(batch, rows);
-                rows.release();
-            } else {
-                cut.carriedInto(upTo)
-                        .forEach(slot -> carried.put(
-                                slot, Arrays.copyOf(interpreter.slots.read(slot), rows.count() * slot.width())));
+            boolean goesOn = false;
+            try {
+                interpreter.compute(
+                        program.body()
+                                .subList(
+                                        entrance(layers).operation(),
+                                        entrance(upTo).operation()),
+                        rows.count(),
+                        batch,
+                        rows);
+                layers = upTo;
+                carried.clear();
+                if (upTo == program.cache().layers()) {
+                    finish(batch, rows);
+                } else {
+                    for (Slot slot : entrance(upTo).carried()) {
+                        carried.put(slot, Arrays.copyOf(interpreter.slots.read(slot), rows.count() * slot.width()));
+                    }
+                    goesOn = true;
+                }
+            } finally {
+                if (!goesOn) {
+                    abandon();
+                }
             }
         }
     }

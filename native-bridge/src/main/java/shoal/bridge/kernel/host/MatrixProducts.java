@@ -10,7 +10,7 @@ import shoal.codec.gguf.GgmlType;
 /** Products of a batch's rows with matrices, split over a pool by output. */
 final class MatrixProducts {
     /** Rows of matrices that stay together: what kernels take at once. */
-    private static final int UNIT = 32;
+    static final int UNIT = 32;
 
     private final HostOperations operations;
     private final ComputePool pool;
@@ -130,7 +130,7 @@ final class MatrixProducts {
         }
     }
 
-    private static void addBias(Product product, int tokens) {
+    static void addBias(Product product, int tokens) {
         float[] bias = product.bias();
         if (bias != null) {
             float[] values = product.out().values();

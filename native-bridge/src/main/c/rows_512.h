@@ -1,31 +1,13 @@
-/* Few tokens: one row after another, a group of blocks at a time, so that the blocks' sums are the lanes of the order of sums. */
+/* Few tokens with AVX-512: one row after another, 16 blocks at a time, so that the blocks' sums are the lanes of the order of sums. */
 #include "activations.h"
 #include "blocks.h"
 
-/* Rows that are read at once, each from a part of the matrix of its own; see docs/adr/0014. */
-#define STREAMS 4
-#ifdef __AVX512F__
 enum { GROUP_BLOCKS = 16 };
-#define EACH_STREAM _Pragma("GCC unroll 4")
-#else
-enum { GROUP_BLOCKS = 8 };
-#define EACH_STREAM _Pragma("GCC unroll 1")
-#endif
 
-/* Levels are multiplied as 2^this above their value; -1 where they are multiplied as they are. */
-INLINE int bias_shift(int type) {
-    return is_signed(type) ? (UNSIGNED_WEIGHTS ? 7 : -1) : zero_level(type) ? __builtin_ctz(zero_level(type)) : -1;
-}
-
-#ifdef __AVX512F__
 #include "row_group_512.h"
-#else
-#include "row_group_256.h"
-#endif
 
 /* Stores the results of so many rows that lay side by side in a group. */
 INLINE void store_results(int abreast, f16s lanes, float *out) {
-#ifdef __AVX512F__
     if (abreast > 1) {
         __m512 v = _mm512_add_ps(lanes.v, _mm512_setzero_ps()); /* A row of its own would add empty lanes, which turns -0 into 0. */
         v = abreast == 2 ? _mm512_add_ps(v, _mm512_shuffle_f32x4(v, v, 0xb1)) : v;
@@ -34,8 +16,6 @@ INLINE void store_results(int abreast, f16s lanes, float *out) {
         f_store_some(out, (f16s){_mm512_maskz_compress_ps(abreast == 2 ? 0x0101 : 0x1111, v)}, abreast);
         return;
     }
-#endif
-    (void)abreast;
     *out = f_tree(lanes);
 }
 
@@ -59,7 +39,7 @@ INLINE void row_streams(int type, int count, int streams, const uint8_t *w, size
         if (streams == 1) { /* The processor follows one stream by itself, but not into the next page. */
             ask(w + AHEAD);
         }
-        EACH_STREAM
+#pragma GCC unroll 4
         for (int s = 0; s < streams; s++) {
             row_group(type, count, GROUP_BLOCKS, streams > 1, w + s * apart, x, b, columns, lanes[s]);
         }
@@ -73,7 +53,7 @@ INLINE void row_streams(int type, int count, int streams, const uint8_t *w, size
                 groups[s] = memcpy(memset(copies[s], 0, group_bytes), groups[s], end - groups[s]);
             }
         }
-        EACH_STREAM
+#pragma GCC unroll 4
         for (int s = 0; s < streams; s++) {
             row_group(type, count, rest, streams > 1, groups[s], x, b, columns, lanes[s]);
         }
@@ -86,11 +66,11 @@ INLINE void row_streams(int type, int count, int streams, const uint8_t *w, size
     }
 }
 
-/* streams: STREAMS, or 1 for Q8_0 with AVX-512. */
-INLINE void multiply_rows(int type, int count, int streams, const uint8_t *w, int rows, int columns, const uint8_t *x, float *out,
-                          int out_stride) {
+/* streams: STREAMS, or 1 for Q8_0. */
+INLINE void multiply_streams(int type, int count, int streams, const uint8_t *w, int rows, int columns, const uint8_t *x, float *out,
+                             int out_stride) {
     /* Two or four short rows fill a group, as if they were one long row. */
-    int abreast = GROUP_BLOCKS == LANES && rows % repeats(columns) == 0 ? repeats(columns) : 1;
+    int abreast = rows % repeats(columns) == 0 ? repeats(columns) : 1;
     rows /= abreast;
     columns *= abreast;
     size_t row_bytes = (size_t)(columns / BLOCK / type_parts(type)) * type_bytes(type);
@@ -106,4 +86,8 @@ INLINE void multiply_rows(int type, int count, int streams, const uint8_t *w, in
         row_streams(type, count, streams, w + r * row_bytes, apart * row_bytes, w + rows * row_bytes, columns, abreast, x,
             out + r * abreast, apart * abreast, out_stride);
     }
+}
+
+INLINE void multiply_rows(int type, int count, const uint8_t *w, int rows, int columns, const uint8_t *x, float *out, int out_stride) {
+    multiply_streams(type, count, STREAMS, w, rows, columns, x, out, out_stride);
 }
