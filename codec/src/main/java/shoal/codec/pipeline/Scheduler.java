@@ -870,7 +870,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             return;
         }
         long sum = result.busyMicros().stream().mapToLong(Integer::longValue).sum();
-        long between = (nowNanos - batch.sentNanos) / 1000 - sum;
+        // A stage that has begun a step early has computed for longer than the step was away.
+        long between = Math.max(0, (nowNanos - batch.sentNanos) / 1000 - sum);
         cost.learn(batch.tokens, result.busyMicros(), between, (batch.hasPart || batch.runsAhead()) && !batch.alone);
         speculation.learn(batch, result.busyMicros(), sum, between);
         batching.learn(batch, result.busyMicros(), sum + (batch.alone ? between : cost.betweenMicros()));

@@ -7,6 +7,8 @@ import io.vertx.core.Vertx;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.cpu.Throttle;
 
 /**
@@ -25,6 +27,7 @@ final class ComputeThread implements AutoCloseable {
     private final Thread thread;
     private volatile boolean asleep;
     private volatile boolean closed;
+    private @Nullable BooleanSupplier filler;
 
     ComputeThread(Vertx vertx) {
         this.vertx = vertx;
@@ -54,6 +57,14 @@ final class ComputeThread implements AutoCloseable {
         return done.future();
     }
 
+    /**
+     * Calls it again and again while no task waits, until it returns false or another takes its place. Each call is to be short, and may not
+     * throw. For this thread's own tasks.
+     */
+    void whileIdle(BooleanSupplier work) {
+        filler = work;
+    }
+
     private void work() {
         while (true) {
             Runnable task = waiting.poll();
@@ -62,6 +73,8 @@ final class ComputeThread implements AutoCloseable {
                 Throttle.rest(0);
             } else if (closed) {
                 return;
+            } else if (filler != null) {
+                filler = filler.getAsBoolean() ? filler : null;
             } else if (!lookOut()) {
                 sleep();
             }

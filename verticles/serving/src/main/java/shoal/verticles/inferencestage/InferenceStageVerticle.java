@@ -718,7 +718,11 @@ public final class InferenceStageVerticle extends VerticleBase {
             done.run();
             return;
         }
-        compute(member, () -> task.run(member)).onComplete(result -> {
+        Callable<@Nullable Frame> step = () -> {
+            compute.whileIdle(member.stage()::computeAhead);
+            return task.run(member);
+        };
+        compute(member, step).onComplete(result -> {
             done.run();
             if (result.succeeded()) {
                 spans.computed(member.task(), head, result.result());

@@ -63,6 +63,7 @@ final class PipelineStage implements AutoCloseable {
     private final WireRows rows;
     private final StageTranscripts transcript;
     private final StageEmbedding embedding;
+    private final EarlyStep early;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, StageSampling> samplings = new HashMap<>();
     private final LongConsumer tokenNanos;
@@ -104,6 +105,7 @@ final class PipelineStage implements AutoCloseable {
         this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
         this.drafting = StageDrafting.of(stage);
         this.transcript = new StageTranscripts(stage);
+        this.early = new EarlyStep(stage, rows::output);
         this.embedding = new StageEmbedding(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
@@ -177,11 +179,49 @@ final class PipelineStage implements AutoCloseable {
         for (int i = 0; i < ids.length; i++) {
             ids[i] = batch.tokens().get(i);
         }
-        return run(task, batch.head(), List.of(), () -> new Batch.Input.Tokens(ids));
+        return early.claim(batch.head(), ids) instanceof EarlyStep.Begun begun
+                ? finish(task, batch.head(), begun)
+                : run(task, batch.head(), List.of(), () -> new Batch.Input.Tokens(ids));
+    }
+
+    /** Computes a little of the step that is likely to come next. Returns false if there is nothing more to do. */
+    boolean computeAhead() {
+        return paging == null && drafting == null && early.advance();
+    }
+
+    private Frame finish(Command.ExecuteTask task, BatchHead head, EarlyStep.Begun step) {
+        long begun = System.nanoTime() - step.spentNanos();
+        try {
+            transcript.took(task, head, step.batch(), sequences);
+            early.finish(step, head);
+        } catch (RuntimeException failure) {
+            transcript.forget(head);
+            throw failure;
+        }
+        computed(head, begun);
+        return sampleAndFollow(head, step.batch(), step.output(), List.of(), begun);
+    }
+
+    private void computed(BatchHead head, long sinceNanos) {
+        transcript.computed(head);
+        if (isOneEarlyToken(head)) {
+            tokenNanos.accept(System.nanoTime() - sinceNanos);
+        }
+        ledger.computed(head);
+    }
+
+    private Frame sampleAndFollow(
+            BatchHead head, Batch batch, MemorySegment output, List<Integer> busyBefore, long begun) {
+        Frame made = sampled(head, output, busyBefore, begun);
+        if (made instanceof Frame.TokensSampled chosen) {
+            early.follow(head, batch, chosen.tokens());
+        }
+        return made;
     }
 
     /** Keeps rows for the micro-batch of token ids that follows them. */
     void expect(Frame.PictureRows next) {
+        early.undo();
         images.add(next);
     }
 
@@ -219,9 +259,10 @@ final class PipelineStage implements AutoCloseable {
         if (input instanceof Batch.Input.Tokens != stage.isFirst()) {
             throw new IllegalStateException("layers " + stage.range() + " got the input of another stage");
         }
+        Batch batch;
         MemorySegment output;
         try {
-            var batch = images.attach(new Batch(slices(head), input), head, stage.pictureWidth());
+            batch = images.attach(new Batch(slices(head), input), head, stage.pictureWidth());
             transcript.took(task, head, batch, sequences);
             if (!waiting.isEmpty() || stage.layersHere() < stage.range().count()) {
                 return begin(task, head, busyBefore, batch);
@@ -234,18 +275,14 @@ final class PipelineStage implements AutoCloseable {
                     instanceof StagePaging.Setback setback) {
                 return failed(head, setback.sessions(), setback.code(), setback.why());
             }
-            transcript.computed(head);
-            if (isOneEarlyToken(head)) {
-                tokenNanos.accept(System.nanoTime() - computing);
-            }
+            computed(head, computing);
         } catch (RuntimeException failure) {
             transcript.forget(head);
             forgetWhatFailed(head);
             throw failure;
         }
-        ledger.computed(head);
         return stage.isLast()
-                ? sampled(head, output, busyBefore, begun)
+                ? sampleAndFollow(head, batch, output, busyBefore, begun)
                 : handedOn(task, head, output, busyBefore, begun);
     }
 
@@ -350,6 +387,7 @@ final class PipelineStage implements AutoCloseable {
 
     /** As {@link shoal.bridge.prefix.StageSessions#fork}. */
     @Nullable SequenceMemory forkAtPage(long session, int most) {
+        early.undo();
         SequenceMemory memory = sequences.get(session);
         if (memory == null || !waiting.isEmpty()) {
             return null;
@@ -615,6 +653,7 @@ final class PipelineStage implements AutoCloseable {
     private void closeMemory(long session) {
         SequenceMemory memory = sequences.remove(session);
         if (memory != null) {
+            early.undo();
             memory.close();
         }
     }

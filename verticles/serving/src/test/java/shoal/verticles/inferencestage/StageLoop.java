@@ -73,6 +73,11 @@ final class StageLoop implements AutoCloseable {
     int drafted;
     int replayed;
 
+    /** Layers that stages have computed before they were asked to. */
+    int layersAhead;
+
+    private int frames;
+
     /** The most positions that a slice ran ahead. */
     int unverified;
 
@@ -278,6 +283,10 @@ final class StageLoop implements AutoCloseable {
         }
         if (result instanceof Frame.Activation sent) {
             stages[stage].rows().giveBack(sent.values());
+        }
+        // The coordinator's answer comes after none, one or two layers, or late.
+        for (int left = frames++ % 4 == 3 ? 100 : frames % 3; left > 0 && stages[stage].computeAhead(); left--) {
+            layersAhead++;
         }
         copy(stage);
     }
