@@ -108,11 +108,12 @@ public final class Relaunch {
             // warn.
             "-XX:-ShrinkHeapInSteps",
             "-XX:TrimNativeHeapInterval=30000",
-            "-Xlog:trimnative=off");
+            "-Xlog:trimnative=off",
+            "-XX:AsyncDeflationInterval=10000"); // At rest it would wake a thread four times a second.
 
     /**
-     * With native kernels little Java is hot. At the usual thresholds, the compilers take more processor time until the first token than
-     * all other threads together.
+     * With native kernels little Java is hot, and C2 at its usual thresholds would take more processor time until the first token than all
+     * other threads together. C1 comes early instead: what runs once for a token is several times slower while it is interpreted.
      */
     private static final List<String> LATE_COMPILERS = List.of(
             "-XX:-AOTReplayTraining",

@@ -45,6 +45,9 @@ public final class SwarmBook {
     private final Identity machine;
     private final Membership membership;
 
+    /** Who has signed the membership. */
+    private final NodeId admitter;
+
     private final SwarmClock clock;
     private final ModelBook models;
     private final PeopleBook people;
@@ -61,8 +64,8 @@ public final class SwarmBook {
         clock = new SwarmClock(store);
         versions = new MemberVersions(store);
         administration = Administration.of(file.owner(), file.records());
-        membership = Membership.open(
-                file.membership(), administration.hasActs() ? file.membership().signer() : file.owner());
+        admitter = file.membership().signer();
+        membership = Membership.open(file.membership(), administration.hasActs() ? admitter : file.owner());
         Identity key = machineKey(store);
         boolean isMoving = !key.nodeId().equals(membership.machine()) && Files.exists(rendezvousKey(store));
         machine = isMoving ? Identity.loadOrCreate(rendezvousKey(store)) : key;
@@ -228,7 +231,7 @@ public final class SwarmBook {
     public Right right() {
         return ended
                 ? Right.GUEST
-                : administration.rightOf(membership, file.membership().signer()).orElse(Right.GUEST);
+                : administration.rightOf(membership, admitter).orElse(Right.GUEST);
     }
 
     public InstantSource clock() {

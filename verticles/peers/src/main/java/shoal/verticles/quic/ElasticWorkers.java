@@ -1,6 +1,7 @@
 package shoal.verticles.quic;
 
 import io.vertx.core.Vertx;
+import io.vertx.core.VertxOptions;
 import io.vertx.core.internal.VertxBootstrap;
 import io.vertx.core.transport.Transport;
 import java.util.ArrayDeque;
@@ -17,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * thread for each task until it is full, and then takes them in turns, so none of them ever ends.
  */
 public final class ElasticWorkers extends ThreadPoolExecutor {
+    /** The check for blocked threads only logs, and wakes a thread each time. */
+    private static final long BLOCKED_CHECK_MILLIS = 5000;
+
     private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
     private int free;
 
@@ -32,6 +36,7 @@ public final class ElasticWorkers extends ThreadPoolExecutor {
     public static Vertx vertx() {
         Transport system = Transport.nativeTransport();
         return VertxBootstrap.create()
+                .options(new VertxOptions().setBlockedThreadCheckInterval(BLOCKED_CHECK_MILLIS))
                 .transport((system != null && system.available() ? system : Transport.NIO).implementation())
                 .executorServiceFactory((threads, _, most) ->
                         most == 1 ? Executors.newSingleThreadExecutor(threads) : new ElasticWorkers(threads, most))

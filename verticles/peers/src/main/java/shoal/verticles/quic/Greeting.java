@@ -50,6 +50,17 @@ import shoal.verticles.peer.Reach;
  * to one cluster. It runs on the endpoint's event loop.
  */
 final class Greeting {
+    /** A connection may be older than the verticles that need these. */
+    private static final Set<Feature> ALWAYS = EnumSet.of(
+            Feature.PAGING,
+            Feature.PREFIXES,
+            Feature.EXPERTS,
+            Feature.TRACES,
+            Feature.TAKEOVER,
+            Feature.PROGRESS,
+            Feature.URGENCY,
+            Feature.ADMINISTRATORS);
+
     /** Every version offers this, so that incompatible peers can report the mismatch instead of failing in the handshake. */
     static final String VERSION_PROTOCOL = "shoal/version";
 
@@ -323,17 +334,13 @@ final class Greeting {
         return admission == null ? settings.role() : admission.role(settings.role());
     }
 
+    /** Each heartbeat to this process's own node asks it. */
+    boolean has(Feature feature) {
+        return ALWAYS.contains(feature) || features().contains(feature.text());
+    }
+
     List<String> features() {
-        // A connection may be older than the verticles that need these.
-        var features = EnumSet.of(
-                Feature.PAGING,
-                Feature.PREFIXES,
-                Feature.EXPERTS,
-                Feature.TRACES,
-                Feature.TAKEOVER,
-                Feature.PROGRESS,
-                Feature.URGENCY,
-                Feature.ADMINISTRATORS);
+        var features = EnumSet.copyOf(ALWAYS);
         if (settings.admission() instanceof Admission admission) {
             features.addAll(admission.features());
         }

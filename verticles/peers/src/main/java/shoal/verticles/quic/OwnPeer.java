@@ -39,7 +39,7 @@ record OwnPeer(QuicEndpoint endpoint, Greeting greeting, Acceptors acceptors, St
 
     @Override
     public boolean has(Feature feature) {
-        return greeting.features().contains(feature.text());
+        return greeting.has(feature);
     }
 
     @Override

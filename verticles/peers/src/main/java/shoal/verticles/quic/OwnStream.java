@@ -25,10 +25,13 @@ import shoal.verticles.peer.PeerRefusedException;
 
 /**
  * One end of a stream within the process. Frames are encoded and decoded as on the wire, so each side owns its buffers and the same limits
- * hold. Both ends share one lock, under which no handler runs.
+ * hold. The small, immutable ones of each token and heartbeat pass as they are. Both ends share one lock, under which no handler runs.
  */
 final class OwnStream implements FrameStream {
     private static final int WINDOW_BYTES = 1 << 20;
+
+    /** What a frame that is not encoded counts against the window. */
+    private static final int SMALL_FRAME_BYTES = 64;
 
     private final OwnPeer peer;
     private final StreamKind kind;
@@ -130,7 +133,7 @@ final class OwnStream implements FrameStream {
 
     @Override
     public Future<Void> send(Frame frame) {
-        byte[] bytes = FrameEncoder.toBytes(frame);
+        byte[] bytes = passesAsItIs(frame) ? null : FrameEncoder.toBytes(frame);
         Promise<Void> sent = owner.owner().promise();
         boolean waits;
         synchronized (lock) {
@@ -139,13 +142,27 @@ final class OwnStream implements FrameStream {
                         new PeerRefusedException(ErrorCode.LOST, "The stream to " + peer + " is closed."));
             }
             waits = isFull();
-            other.decoder.feed(
-                    ByteBuffer.wrap(bytes), copy -> other.take(new Sent(copy, bytes.length, waits ? sent : null)));
+            if (bytes == null) {
+                other.take(new Sent(frame, SMALL_FRAME_BYTES, waits ? sent : null));
+            } else {
+                other.decoder.feed(
+                        ByteBuffer.wrap(bytes), copy -> other.take(new Sent(copy, bytes.length, waits ? sent : null)));
+            }
         }
         if (!waits) {
             sent.complete();
         }
         return sent.future();
+    }
+
+    private boolean passesAsItIs(Frame frame) {
+        return kind == StreamKind.STAGE
+                ? frame instanceof Frame.TokenBatch || frame instanceof Frame.TokensSampled
+                : kind == StreamKind.WATCH
+                        && (frame instanceof Frame.Beat
+                                || frame instanceof Frame.BeatBack
+                                || frame instanceof Frame.AskLease
+                                || frame instanceof Frame.Lease);
     }
 
     @Override

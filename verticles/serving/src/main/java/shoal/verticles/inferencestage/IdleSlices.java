@@ -14,7 +14,7 @@ import shoal.verticles.driver.Pulse;
 
 /**
  * Has the open stages measured for some milliseconds now and then, while nothing else computes: every two seconds at first, then less
- * often, and after the first few never more than a hundredth of the time, and only while a coordinator asks for the figures. In between,
+ * often, and after the first few never for more than 0.2 % of a core, and only while a coordinator asks for the figures. In between,
  * weights that were fetched settle in large pages, and new groups warm up. It also tells the machine whether answers run here.
  * One event loop.
  */
@@ -31,6 +31,9 @@ final class IdleSlices {
     private static final long FIRST_PAUSE_NANOS = 2_000_000_000L;
     private static final long LAST_PAUSE_NANOS = 10_000_000_000L;
     private static final int PAUSE_TO_SLICE = 100;
+
+    /** The same after the first slices, for each thread that computes. */
+    private static final int LATER_PAUSE_TO_SLICE = 500;
 
     /** So many slices are taken at the first pace. */
     private static final int FIRST_SLICES = 8;
@@ -125,11 +128,17 @@ final class IdleSlices {
         if (!host.hasStages()) {
             return false;
         }
+        if (taken > 0 && hasAnswered) {
+            taken = Math.max(taken, host.speedSamples()); // Answers measure it too.
+        }
         if (now - nextNanos >= 0 && (taken < FIRST_SLICES || host.takeWishForSpeeds())) {
             idle(host::measure).onComplete(_ -> {
                 long took = System.nanoTime() - now;
                 long pause = ++taken < FIRST_SLICES ? FIRST_PAUSE_NANOS : LAST_PAUSE_NANOS;
-                nextNanos = System.nanoTime() + Math.max(pause, (taken < PROMPT_SLICES ? 1 : PAUSE_TO_SLICE) * took);
+                long factor = taken < PROMPT_SLICES
+                        ? 1
+                        : taken < FIRST_SLICES ? PAUSE_TO_SLICE : (long) LATER_PAUSE_TO_SLICE * host.threads();
+                nextNanos = System.nanoTime() + Math.max(pause, factor * took);
             });
         } else if (host.isUnsettled(now)) {
             idle(host::settle);

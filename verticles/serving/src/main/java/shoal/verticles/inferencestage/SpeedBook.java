@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,7 +32,7 @@ final class SpeedBook {
 
     private final Path file;
     private final String machine;
-    private final Map<String, SpeedWindow> windows = new TreeMap<>();
+    private final Map<String, SpeedWindow> windows = new ConcurrentHashMap<>();
     private final Map<String, SpeedWindow.Estimate> earlier = new TreeMap<>();
     private @Nullable Long written;
 
@@ -68,6 +69,11 @@ final class SpeedBook {
             return;
         }
         windows.computeIfAbsent(weights, _ -> new SpeedWindow()).add(bytesPerSecond, nowNanos);
+    }
+
+    /** It does not wait for the disk. */
+    int samples(String weights) {
+        return windows.get(weights) instanceof SpeedWindow window ? window.slices() : 0;
     }
 
     /** Writes what is known, if that was not done of late. */

@@ -70,6 +70,7 @@ public final class StageHost implements AutoCloseable {
     private final String kernelsName;
     private final NodeDevices devices;
     private final String order;
+    private final int threads;
     private final int maxContext;
 
     /** A stage keeps room for a sequence of this length, as far as the memory allows. */
@@ -185,6 +186,7 @@ public final class StageHost implements AutoCloseable {
         LOG.info("kernels: {} ({})", kernelsName, opened.why());
         speeds = notes == null ? null : new SpeedBook(notes, kernelsName + " " + compute.threadCount());
         order = orderOf(kernels);
+        threads = settings.threads();
         maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
         wantedContext = MemoryAccount.wantedContext(maxContext, compute.contextLength());
         cacheType = CacheType.of(compute.cache());
@@ -732,6 +734,21 @@ public final class StageHost implements AutoCloseable {
                     of.stage().placement().isEmpty() ? 1 : devices.offloading().slowdown(of.takenBytes());
             book.measured(of.kind(), slowdown * of.tokenBytes() * 1e9 / Math.max(1, tokenNanos), System.nanoTime());
         }
+    }
+
+    /** How often the least known of the open stages' kinds of weights was measured. It does not block. */
+    int speedSamples() {
+        SpeedBook book = speeds;
+        return book == null
+                ? 0
+                : open.stream()
+                        .mapToInt(known -> book.samples(known.kind()))
+                        .min()
+                        .orElse(0);
+    }
+
+    int threads() {
+        return threads;
     }
 
     /** Whether {@link #speeds} was called since the last call. */
