@@ -7,6 +7,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -32,13 +33,17 @@ final class Engine implements AutoCloseable {
     private final ModelFile file;
     private final Kernels kernels;
     private final Stage stage;
-    private final SequenceMemory prefix;
+    private final int threads;
+    private SequenceMemory prefix;
+    private @Nullable WeightReader reader;
+    private double readBytesPerSecond = Double.NaN;
     private final Arena arena = Arena.ofShared();
     private MemorySegment logits;
     private final double loadSeconds;
     private final SplittableRandom random = new SplittableRandom(SEED);
 
-    private Engine(ModelFile file, Kernels kernels, Stage stage, double loadSeconds) {
+    private Engine(ModelFile file, Kernels kernels, Stage stage, int threads, double loadSeconds) {
+        this.threads = threads;
         this.file = file;
         this.kernels = kernels;
         this.stage = stage;
@@ -52,13 +57,15 @@ final class Engine implements AutoCloseable {
         long started = System.nanoTime();
         ModelFile file = ModelFile.open(model);
         var settings = new KernelSettings(provider.equals("auto") ? null : provider, threads);
-        Kernels kernels = KernelChoice.of(settings).provider().open(settings);
+        Kernels kernels = provider.equals(CachedWeights.NAME)
+                ? CachedWeights.open(threads)
+                : KernelChoice.of(settings).provider().open(settings);
         var config = Architectures.config(file.header());
         Stage stage = Architectures.open(
                 file,
                 new LayerRange(0, config.layers() - 1),
                 new StageSettings(kernels, Math.min(context, config.contextLength()), CacheType.F16));
-        return new Engine(file, kernels, stage, (System.nanoTime() - started) / 1e9);
+        return new Engine(file, kernels, stage, threads, (System.nanoTime() - started) / 1e9);
     }
 
     /** From nothing to a stage that takes a batch. */
@@ -75,19 +82,57 @@ final class Engine implements AutoCloseable {
         return file.largePageBytes() / (double) file.sizeBytes();
     }
 
-    /** Tokens a second of a prompt of so many tokens. */
+    /** Tokens a second of a prompt of so many tokens. The longest one is kept for {@link #decode}. */
     double prefill(int tokens) {
+        SequenceMemory sequence = stage.openSequence();
+        long started = System.nanoTime();
+        fill(sequence, tokens);
+        double rate = tokens / ((System.nanoTime() - started) / 1e9);
+        SequenceMemory shorter = tokens > prefix.length() ? prefix : sequence;
+        prefix = shorter == prefix ? sequence : prefix;
+        shorter.close();
+        return rate;
+    }
+
+    /**
+     * Decodes so many tokens, and after each only reads as many bytes of the weights as it has. Returns the reading's time over the
+     * decoding's: the share of the memory's bandwidth that decode reaches.
+     */
+    double shareOfBandwidth(int tokens, double bytesPerToken) {
+        double decoding = 0;
+        double reading = 0;
         try (SequenceMemory sequence = stage.openSequence()) {
-            long started = System.nanoTime();
-            fill(sequence, tokens);
-            return tokens / ((System.nanoTime() - started) / 1e9);
+            for (int position = 0; position < tokens; position++) {
+                long started = System.nanoTime();
+                run(sequence, position, randomTokens(1), Batch.Wanted.LAST);
+                decoding += (System.nanoTime() - started) / 1e9;
+                reading += bytesPerToken / reader().read(bytesPerToken);
+            }
         }
+        readBytesPerSecond = tokens * bytesPerToken / reading;
+        return reading / decoding;
+    }
+
+    /** During the last {@link #shareOfBandwidth}. */
+    double readBytesPerSecond() {
+        return readBytesPerSecond;
+    }
+
+    /** Reads all weights, which a peer's own copy of them may have pushed out of memory. Returns bytes a second. */
+    double readAll() {
+        return reader().read(file.sizeBytes());
+    }
+
+    private WeightReader reader() {
+        if (reader == null) {
+            reader = new WeightReader(file, threads);
+        }
+        return reader;
     }
 
     /** Tokens a second, one after the other, behind depth tokens. These are computed once and kept for the next call. */
     double decode(int tokens, int depth) {
-        fill(prefix, depth);
-        try (SequenceMemory sequence = depth == 0 ? stage.openSequence() : prefix.fork(depth)) {
+        try (SequenceMemory sequence = behind(depth)) {
             long started = System.nanoTime();
             for (int position = depth; position < depth + tokens; position++) {
                 run(sequence, position, randomTokens(1), Batch.Wanted.LAST);
@@ -102,12 +147,22 @@ final class Engine implements AutoCloseable {
         if (logits.byteSize() < bytes) {
             logits = arena.allocate(bytes, 64);
         }
-        fill(prefix, depth);
-        try (SequenceMemory sequence = depth == 0 ? stage.openSequence() : prefix.fork(depth)) {
+        try (SequenceMemory sequence = behind(depth)) {
             long started = System.nanoTime();
             run(sequence, depth, randomTokens(tokens), Batch.Wanted.ALL);
             return (System.nanoTime() - started) / 1e9;
         }
+    }
+
+    private SequenceMemory behind(int depth) {
+        if (depth == 0) {
+            return stage.openSequence();
+        }
+        if (prefix.resumePoint(Math.min(depth, prefix.length())) != Math.min(depth, prefix.length())) {
+            prefix.truncate(0); // Windows and states cannot go back to there.
+        }
+        fill(prefix, depth);
+        return prefix.fork(depth);
     }
 
     private void fill(SequenceMemory sequence, int length) {
@@ -140,6 +195,9 @@ final class Engine implements AutoCloseable {
 
     @Override
     public void close() {
+        if (reader != null) {
+            reader.close();
+        }
         prefix.close();
         stage.close();
         kernels.close();

@@ -147,14 +147,13 @@ public final class EngineCommand extends BenchCommand {
         if (!steps.isEmpty()) {
             return measureSteps(rivals);
         }
-        progress("measuring the memory …");
-        var report = new Report("engine", Machine.measured())
+        var report = new Report("engine", Machine.described())
                 .setting("prompt", prompt)
                 .setting("generate", generate)
                 .setting("rounds", rounds)
                 .setting(
                         "warm-up",
-                        "two prompts and some seconds of tokens before Shoal's first round; each peer's own");
+                        "two short prompts and some seconds of tokens before Shoal's first round; each peer's own");
         List<Entry> entries = entries(report);
         entries.forEach(entry -> requireContext(entry.model()));
         var race = new EngineRace(

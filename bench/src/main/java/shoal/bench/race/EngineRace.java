@@ -11,6 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
+import shoal.bench.report.Spread;
 
 /** Lets Shoal and its peers take turns on one model after another, and writes rows, ratios and their ranges to a report. */
 final class EngineRace {
@@ -20,6 +21,8 @@ final class EngineRace {
     private static final long WARM_UP_NANOS = 4_000_000_000L;
 
     private static final int MOST_WARM_UPS = 20;
+    private static final int WARM_UP_PROMPT = 128;
+    private static final double AIM_OF_BANDWIDTH = 0.85;
 
     /** What all races of a run share; prompt and generate count tokens. */
     record Settings(List<String> kernels, List<LlamaBench> rivals, int prompt, int generate, int rounds) {}
@@ -38,9 +41,14 @@ final class EngineRace {
     }
 
     /** One contestant's tokens a second, round by round; NaN where there is no figure. */
-    private record Runs(List<Double> prompt, List<Double> generation, List<Double> deep) {
+    private record Runs(
+            List<Double> prompt,
+            List<Double> generation,
+            List<Double> deep,
+            List<Double> shares,
+            List<Double> bandwidths) {
         Runs() {
-            this(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+            this(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         }
 
         void add(double promptRate, double generationRate, double deepRate) {
@@ -84,17 +92,14 @@ final class EngineRace {
                 }
                 ours.put(side, new Runs());
                 progress.accept(race + ": shoal " + side.kernels() + " warms up …");
-                warmUp(side);
+                warmUp(side, model);
             }
+            ShoalSide first = ours.firstEntry().getKey();
+            double inCache = first.kernels().startsWith("native") ? overMemory(first, model, threads) : Double.NaN;
             for (int round = 1; round <= settings.rounds(); round++) {
                 progress.accept(race + ": round " + round + " of " + settings.rounds() + " …");
                 for (Map.Entry<ShoalSide, Runs> each : ours.entrySet()) {
-                    ShoalSide side = each.getKey();
-                    each.getValue()
-                            .add(
-                                    side.ask("prefill " + settings.prompt()),
-                                    side.ask("decode " + settings.generate()),
-                                    depth == 0 ? Double.NaN : side.ask("decode " + settings.generate() + " " + depth));
+                    takeTurn(each.getKey(), model, depth, each.getValue());
                 }
                 for (LlamaBench rival : settings.rivals()) {
                     Runs runs = theirs.computeIfAbsent(rival.name(), _ -> new Runs());
@@ -106,15 +111,26 @@ final class EngineRace {
                     }
                 }
             }
-            ours.forEach(
-                    (side, runs) -> row(model, threads, "shoal " + side.kernels(), runs, "load s", side.loadSeconds()));
-            theirs.forEach((name, runs) -> row(model, threads, name, runs));
-            ShoalSide first = ours.firstEntry().getKey();
+            Runs firstRuns = ours.firstEntry().getValue();
+            ours.forEach((side, runs) -> row(
+                    model,
+                    threads,
+                    "shoal " + side.kernels(),
+                    runs,
+                    "of read bandwidth",
+                    median(runs.shares()),
+                    "read GB/s",
+                    median(runs.bandwidths()) / 1e9,
+                    "with weights in the cache",
+                    side == first ? inCache * median(runs.generation()) : Double.NaN,
+                    "load s",
+                    side.loadSeconds()));
+            theirs.forEach((name, runs) -> row(model, threads, name, runs, lead(firstRuns, runs)));
             ours.forEach((side, runs) -> ratios(race, model, side, runs, theirs, side == first));
             report.ratio(
                     race + ", shoal " + first.kernels() + ": share of read bandwidth in generation",
-                    ofBandwidth(model, threads, ours.firstEntry().getValue()),
-                    model.hasFourBits() ? 0.6 : 0.8);
+                    Spread.of(firstRuns.shares()),
+                    AIM_OF_BANDWIDTH);
             report.setting(race + ": share of the file in pages of 2 MiB", first.ask("large-pages"));
         } finally {
             ours.keySet().forEach(ShoalSide::close);
@@ -132,13 +148,59 @@ final class EngineRace {
                 range.getMax())));
     }
 
-    private void warmUp(ShoalSide side) throws IOException {
-        side.ask("prefill " + settings.prompt());
+    private void warmUp(ShoalSide side, RacedModel model) throws IOException {
+        String prefill = "prefill " + Math.min(WARM_UP_PROMPT, settings.prompt());
+        side.ask("read");
+        side.ask(prefill);
         long begun = System.nanoTime();
-        for (int i = 0; i < 2 || (i < MOST_WARM_UPS && System.nanoTime() - begun < WARM_UP_NANOS); i++) {
-            side.ask("decode " + settings.generate());
+        for (int i = 0; i == 0 || (i < MOST_WARM_UPS && System.nanoTime() - begun < WARM_UP_NANOS); i++) {
+            side.ask(share(model));
         }
-        side.ask("prefill " + settings.prompt());
+        side.ask(prefill);
+    }
+
+    private String share(RacedModel model) {
+        return "share " + settings.generate() + " " + model.bytesPerToken();
+    }
+
+    /** How many times as fast decode is with the weights in the processor's cache, from short turns. */
+    private double overMemory(ShoalSide side, RacedModel model, int threads) throws IOException {
+        String decode = "decode " + Math.ceilDiv(settings.generate(), 8);
+        try (ShoalSide cached = ShoalSide.start(model.file(), CachedWeights.NAME, threads, settings.generate())) {
+            long begun = System.nanoTime();
+            for (int i = 0; i < 8 * MOST_WARM_UPS && System.nanoTime() - begun < WARM_UP_NANOS; i++) {
+                cached.ask(decode);
+            }
+            var ratios = new ArrayList<Double>();
+            for (int i = 0; i < 7; i++) {
+                ratios.add(cached.ask(decode) / side.ask(decode));
+            }
+            return median(ratios);
+        } catch (IOException failure) {
+            report.note(model.name() + " has no rate with the weights in the cache: " + failure.getMessage());
+            return Double.NaN;
+        }
+    }
+
+    private void takeTurn(ShoalSide side, RacedModel model, int depth, Runs runs) throws IOException {
+        side.ask("read");
+        double prompt = side.ask("prefill " + settings.prompt());
+        runs.shares().add(side.ask(share(model)));
+        runs.bandwidths().add(side.ask("bandwidth"));
+        double deep = depth == 0 ? Double.NaN : side.ask("decode " + settings.generate() + " " + depth);
+        runs.add(prompt, side.ask("decode " + settings.generate()), deep);
+    }
+
+    /** The cells of our rates over one peer's. */
+    private static Object[] lead(Runs ours, Runs theirs) {
+        var cells = new ArrayList<Object>();
+        for (Phase phase : Phase.values()) {
+            double ratio = ratio(ours.of(phase), List.of(theirs.of(phase)));
+            if (!Double.isNaN(ratio)) {
+                cells.addAll(List.of("Shoal's lead: " + phase.label, ratio));
+            }
+        }
+        return cells.toArray();
     }
 
     private void takeTurn(LlamaBench rival, RacedModel model, int threads, int depth, Runs runs)
@@ -146,7 +208,7 @@ final class EngineRace {
         LlamaBench.Rates rates = rival.run(model.file(), threads, settings.prompt(), settings.generate(), 0);
         double deep = Double.NaN;
         if (depth > 0 && rates.depth() == LlamaBench.NO_DEPTH) {
-            report.note(rival.name() + " prints no n_depth, so it is left out at depth");
+            deep = rival.decodeBehind(model.file(), threads, depth, settings.generate());
         } else if (depth > 0) {
             deep = rival.run(model.file(), threads, 0, settings.generate(), depth)
                     .decode();
@@ -161,15 +223,8 @@ final class EngineRace {
         if (!Double.isNaN(median(runs.deep()))) {
             cells.addAll(List.of("at depth", median(runs.deep())));
         }
-        cells.addAll(List.of("of read bandwidth", ofBandwidth(model, threads, runs)));
         cells.addAll(List.of(more));
         report.row(cells.toArray());
-    }
-
-    private double ofBandwidth(RacedModel model, int threads, Runs runs) {
-        return median(runs.generation())
-                * model.bytesPerToken()
-                / report.machine().readBytesPerSecond(threads);
     }
 
     private void ratios(

@@ -11,8 +11,9 @@ import shoal.bench.report.ProcessMemory;
 
 /**
  * Shoal's side of the race in a process of its own: opens a model, then measures what it is told on standard input, one line each:
- * {@code prefill N}, {@code decode N [DEPTH]}, {@code step N DEPTH}, {@code memory}, {@code large-pages}. Answers are one line each, a number; the first line says how long opening took,
- * and which kernels run. Between two commands it waits and takes no core from the others.
+ * {@code prefill N}, {@code decode N [DEPTH]}, {@code step N DEPTH}, {@code share N BYTES}, {@code bandwidth}, {@code read},
+ * {@code memory}, {@code large-pages}. Answers are one line each, a number; the first line says how long opening took, and which kernels run.
+ * Between two commands it waits and takes no core from the others.
  */
 public final class EngineWorker {
     private EngineWorker() {}
@@ -37,6 +38,11 @@ public final class EngineWorker {
                                         Integer.parseInt(words.get(1)),
                                         words.size() > 2 ? Integer.parseInt(words.get(2)) : 0);
                             case "step" -> engine.step(Integer.parseInt(words.get(1)), Integer.parseInt(words.get(2)));
+                            case "share" ->
+                                engine.shareOfBandwidth(
+                                        Integer.parseInt(words.get(1)), Double.parseDouble(words.get(2)));
+                            case "bandwidth" -> engine.readBytesPerSecond();
+                            case "read" -> engine.readAll();
                             case "large-pages" -> engine.largePages();
                             case "memory" ->
                                 ProcessMemory.residentBytes(

@@ -59,6 +59,17 @@ public record LlamaBench(String name, Path program, List<String> extra) {
         return rates;
     }
 
+    /** Tokens a second behind a prompt, for a program without {@code -d}: ik_llama.cpp's has {@code -gp} for that. */
+    double decodeBehind(Path model, int threads, int depth, int generate) throws IOException, InterruptedException {
+        for (JsonNode test :
+                tests(UnaryOperator.identity(), model, threads, "-p 0 -n 0 -r 1 -gp " + depth + "," + generate)) {
+            if (test.path("n_prompt").asInt(0) == depth && test.path("n_gen").asInt(0) == generate) {
+                return test.path("avg_ts").asDouble(Double.NaN);
+            }
+        }
+        throw noRate();
+    }
+
     /** Tokens a second for prompts of each size. */
     Map<Integer, Double> prompts(Path model, int threads, Set<Integer> sizes, int repeats)
             throws IOException, InterruptedException {

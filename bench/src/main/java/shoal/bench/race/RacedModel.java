@@ -49,12 +49,7 @@ record RacedModel(String name, Path file, String architecture, int contextLength
                 .anyMatch(type -> isOneOf(type) && type.name().startsWith("IQ"))) {
             return 1.1;
         }
-        return RecentShapes.haveFamily(architecture) ? 1.3 : prompt ? 1.5 : 1.15;
-    }
-
-    boolean hasFourBits() {
-        return isOneOf(
-                FileType.Q4_0, FileType.Q4_1, FileType.Q4_K_M, FileType.Q4_K_S, FileType.IQ4_NL, FileType.IQ4_XS);
+        return prompt ? 1.5 : RecentShapes.haveFamily(architecture) ? 1.3 : 1.25;
     }
 
     private boolean isOneOf(FileType... types) {

@@ -8,6 +8,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +34,8 @@ import shoal.verticles.cli.files.CommandPeer;
 public final class DailyCommand extends BenchCommand {
     private static final int TOKENS = 48;
     private static final int LATER_ANSWERS = 6;
+    private static final int AT_ONCE = 4;
+    private static final double AIM_OF_ENGINE = 0.95;
     private static final Duration WINDOW = Duration.ofSeconds(20);
 
     @Option(names = "--model", required = true, paramLabel = "FILE", description = "A GGUF file.")
@@ -55,20 +62,39 @@ public final class DailyCommand extends BenchCommand {
             description = "How long after the last round's answers idle use is measured (default: ${DEFAULT-VALUE}).")
     private int restSeconds;
 
+    @Option(
+            names = "--warm",
+            defaultValue = "20",
+            paramLabel = "N",
+            description = "Further answers in the last round, before warm ones are timed (default: ${DEFAULT-VALUE}).")
+    private int warmAnswers;
+
     private int asked;
 
-    /** What one start has shown. */
-    private record Round(double startSeconds, double firstRate, double laterRate, double megabytes, double threads) {}
+    /** What one start has shown. The engine's rate is that of a warm process of its own, just before the start and after the later answers. */
+    private record Round(
+            double startSeconds,
+            double firstRate,
+            double laterRate,
+            double engineRate,
+            double megabytes,
+            double threads,
+            double togetherRate) {}
 
     @Override
     protected Report measure() throws IOException, InterruptedException {
         Bounds.requireRange("--rounds", rounds, 1, 100);
         Bounds.requireRange("--rest", restSeconds, 0, 3600);
+        Bounds.requireRange("--warm", warmAnswers, 0, 1000);
         var report = new Report("daily", Machine.measured())
                 .setting("model", String.valueOf(model.getFileName()))
                 .setting("rounds", rounds);
         Path scratch = Files.createTempDirectory("shoal-daily-");
-        try {
+        try (var engine = ShoalSide.start(model, "auto", Runtime.getRuntime().availableProcessors(), 2 * TOKENS)) {
+            progress("daily: the engine alone warms up …");
+            for (int i = 0; i < LATER_ANSWERS; i++) {
+                rateOf(engine);
+            }
             var sides = new LinkedHashMap<DailyServer.Launch, List<Round>>();
             sides.put(DailyServer.shoal(scratch, "up", model.toString(), "--no-port-mapping"), new ArrayList<>());
             if (ollama != null) {
@@ -79,13 +105,27 @@ public final class DailyCommand extends BenchCommand {
             for (int round = 0; round <= rounds; round++) {
                 for (DailyServer.Launch side : sides.keySet()) {
                     progress("daily: " + side.name() + (round == 0 ? ", first start" : ", round " + round) + " …");
+                    boolean isOurs = side.equals(sides.firstEntry().getKey());
+                    double before = isOurs && round > 0 ? rateOf(engine) : Double.NaN;
                     try (var server = new DailyServer(side)) {
                         DailyServer.Answer first = server.firstAnswer(prompt(), round == 0 ? 2 : TOKENS);
                         if (round == 0) {
                             report.setting(side.name() + "'s first start, s", first.sinceStartSeconds());
                             continue;
                         }
-                        sides.get(side).add(goOn(server, first));
+                        double later = laterRate(server);
+                        sides.get(side)
+                                .add(new Round(
+                                        first.sinceStartSeconds(),
+                                        first.rate(),
+                                        later,
+                                        isOurs ? (before + rateOf(engine)) / 2 : Double.NaN,
+                                        server.residentBytes() / 1e6,
+                                        server.threads(),
+                                        togetherRate(server)));
+                        if (round == rounds && isOurs) {
+                            report.ratio("warm answers: Shoal over its engine", warm(server, engine), AIM_OF_ENGINE);
+                        }
                         if (round == rounds) {
                             Thread.sleep(Duration.ofSeconds(restSeconds));
                             idle.put(side, server.percentOfACore(WINDOW));
@@ -98,6 +138,7 @@ public final class DailyCommand extends BenchCommand {
                     "start to first token, s", median(all, Round::startSeconds),
                     "first answer, tokens/s", median(all, Round::firstRate),
                     "later answers, tokens/s", median(all, Round::laterRate),
+                    "four at once, tokens/s", median(all, Round::togetherRate),
                     "MB", median(all, Round::megabytes),
                     "threads", Math.round(median(all, Round::threads)),
                     "idle, % of a core", idle.getOrDefault(side, Double.NaN)));
@@ -108,20 +149,51 @@ public final class DailyCommand extends BenchCommand {
         }
     }
 
-    private Round goOn(DailyServer server, DailyServer.Answer first) throws IOException {
+    /** The prompts have about so many tokens. */
+    private static double rateOf(ShoalSide engine) throws IOException {
+        return engine.ask("decode " + TOKENS + " 20");
+    }
+
+    private double laterRate(DailyServer server) throws IOException {
         var rates = new ArrayList<Double>();
         for (int i = 0; i < LATER_ANSWERS; i++) {
             rates.add(server.answer(prompt(), TOKENS).rate());
         }
-        return new Round(
-                first.sinceStartSeconds(),
-                first.rate(),
-                Spread.of(rates).median(),
-                server.residentBytes() / 1e6,
-                server.threads());
+        return Spread.of(rates).median();
     }
 
-    private void compare(Report report, List<List<Round>> sides) throws IOException {
+    /** All tokens over the time from the first request to the last token. */
+    private double togetherRate(DailyServer server) throws IOException, InterruptedException {
+        var requests = new ArrayList<Callable<DailyServer.Answer>>();
+        for (int i = 0; i < AT_ONCE; i++) {
+            String prompt = prompt();
+            requests.add(() -> server.answer(prompt, TOKENS));
+        }
+        long begun = System.nanoTime();
+        try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
+            int tokens = 0;
+            for (Future<DailyServer.Answer> answer : clients.invokeAll(requests)) {
+                tokens += answer.get().tokens();
+            }
+            return tokens * 1e9 / (System.nanoTime() - begun);
+        } catch (ExecutionException failure) {
+            throw new IOException(String.valueOf(failure.getCause()), failure);
+        }
+    }
+
+    /** Answers and the engine take turns, once the JIT compilers have had their time. */
+    private Spread warm(DailyServer server, ShoalSide engine) throws IOException {
+        for (int i = 0; i < warmAnswers; i++) {
+            server.answer(prompt(), TOKENS);
+        }
+        var ratios = new ArrayList<Double>();
+        for (int i = 0; i < 2 * LATER_ANSWERS; i++) {
+            ratios.add(server.answer(prompt(), TOKENS).rate() / rateOf(engine));
+        }
+        return Spread.of(ratios);
+    }
+
+    private void compare(Report report, List<List<Round>> sides) {
         List<Round> ours = sides.getFirst();
         if (sides.size() > 1) {
             List<Round> theirs = sides.getLast();
@@ -129,18 +201,16 @@ public final class DailyCommand extends BenchCommand {
                     "start to first token: Ollama's time over Shoal's", pairs(theirs, ours, Round::startSeconds), null);
             report.ratio("first answer: Shoal over Ollama", pairs(ours, theirs, Round::firstRate), 1.0);
             report.ratio("later answers: Shoal over Ollama", pairs(ours, theirs, Round::laterRate), null);
+            report.ratio("four at once: Shoal over Ollama", pairs(ours, theirs, Round::togetherRate), 3.0);
             report.ratio("memory: Ollama's over Shoal's", pairs(theirs, ours, Round::megabytes), 1.0);
         }
-        progress("daily: the engine alone …");
-        try (var engine = ShoalSide.start(model, "auto", Runtime.getRuntime().availableProcessors(), TOKENS)) {
-            var rates = new ArrayList<Double>();
-            for (int i = 0; i < 2 * LATER_ANSWERS; i++) {
-                rates.add(engine.ask("decode " + TOKENS));
-            }
-            double rate = Spread.of(rates.subList(LATER_ANSWERS, rates.size())).median();
-            report.row("what", "the engine", "later answers, tokens/s", rate);
-            report.ratio("later answers: Shoal over its engine", median(ours, Round::laterRate) / rate, 0.92);
-        }
+        report.row("what", "the engine", "later answers, tokens/s", median(ours, Round::engineRate));
+        report.ratio(
+                "later answers: Shoal over its engine",
+                Spread.of(ours.stream()
+                        .map(round -> round.laterRate() / round.engineRate())
+                        .toList()),
+                AIM_OF_ENGINE);
     }
 
     private static Spread pairs(List<Round> above, List<Round> below, ToDoubleFunction<Round> figure) {

@@ -125,11 +125,14 @@ class EngineCommandTest {
         Path deep = script(
                 "deep",
                 "case \"$*\" in *'-d 40'*) " + prints.formatted("\"n_depth\":40,", 7) + ";; *) " + shallow + ";; esac");
+        String behind = "echo '[{\"n_prompt\":40,\"n_gen\":4,\"avg_ts\":5}]'";
+        Path ik = script(
+                "ik", "case \"$*\" in *'-gp 40,4'*) " + behind + ";; *) " + prints.formatted("", 10) + ";; esac");
         Path file = folder.resolve("report.json");
         String options =
                 "--like llama-tiny,gemma3-tiny --types Q8_0 --prompt 8 --generate 4 --depth 40 --rounds 1 --no-memory"
                         + " --cache " + folder + " --report " + file + " --peer deep=" + deep
-                        + " --peer old=" + script("old", prints.formatted("", 10)) + " --peer deaf="
+                        + " --peer ik=" + ik + " --peer deaf="
                         + script("deaf", shallow);
         assertEquals(0, new CommandLine(new EngineCommand()).execute(options.split(" ")));
         JsonNode json = JsonMapper.shared().readTree(Files.readString(file));
@@ -139,8 +142,15 @@ class EngineCommandTest {
                 rows.get(0).get("at depth").asDouble() / 7,
                 json.get("ratios").get(2).get("value").asDouble(),
                 1e-6);
+        assertEquals(
+                rows.get(0).get("at depth").asDouble() / 5,
+                rows.get(2).get("Shoal's lead: generation at depth").asDouble(),
+                1e-6);
+        for (String cell : List.of("of read bandwidth", "read GB/s", "with weights in the cache")) {
+            assertTrue(rows.get(0).get(cell).asDouble() > 0, rows::toString);
+        }
         String notes = json.get("notes").toString();
-        for (String note : List.of("old prints no n_depth", "deaf failed", "generation at depth in 2 race(s): ")) {
+        for (String note : List.of("deaf failed", "generation at depth in 2 race(s): ")) {
             assertTrue(notes.contains(note), notes);
         }
     }
@@ -176,7 +186,7 @@ class EngineCommandTest {
                 raced("llama-tiny", FileType.IQ2_XS))) {
             aims.addAll(List.of(model.aim(true), model.aim(false)));
         }
-        assertEquals(List.of(1.5, 1.15, 1.3, 1.3, 1.1, 1.1), aims);
+        assertEquals(List.of(1.5, 1.25, 1.5, 1.3, 1.1, 1.1), aims);
     }
 
     @Test
