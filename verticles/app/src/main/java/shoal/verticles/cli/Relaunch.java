@@ -113,13 +113,10 @@ public final class Relaunch {
 
     /**
      * With native kernels little Java is hot, and C2 at its usual thresholds would take more processor time until the first token than all
-     * other threads together. C1 comes early instead: what runs once for a token is several times slower while it is interpreted.
+     * other threads together. C1 keeps its own: what runs once for a token is several times slower while it is interpreted.
      */
     private static final List<String> LATE_COMPILERS = List.of(
             "-XX:-AOTReplayTraining",
-            "-XX:Tier3InvocationThreshold=600",
-            "-XX:Tier3MinInvocationThreshold=300",
-            "-XX:Tier3CompileThreshold=4000",
             "-XX:Tier3BackEdgeThreshold=10000",
             "-XX:Tier4InvocationThreshold=40000",
             "-XX:Tier4MinInvocationThreshold=5000",

@@ -12,6 +12,9 @@ import shoal.verticles.membership.PeopleBook;
 
 /** Counts the tokens of people's jobs, and refuses a person whose day's tokens are used up. One event loop. */
 public final class Meter {
+    /** An answer's tokens are booked so many at a time, since each booking takes a lock and wakes another event loop. */
+    private static final int BOOKED_TOGETHER = 16;
+
     private final @Nullable PeopleBook people;
 
     /** @param people null in a role's process */
@@ -48,6 +51,7 @@ public final class Meter {
     final class Tab {
         private final OptionalLong person;
         private int promptTokens;
+        private int unbooked;
 
         private Tab(OptionalLong person) {
             this.person = person;
@@ -61,7 +65,11 @@ public final class Meter {
         void hear(Local news) {
             switch (news) {
                 case Local.GenerationAccepted accepted -> promptTokens = accepted.promptTokens();
-                case Local.GenerationNews.Piece _ -> count(1);
+                case Local.GenerationNews.Piece _ -> {
+                    if (++unbooked == BOOKED_TOGETHER) {
+                        count(0);
+                    }
+                }
                 case Local.Embedded vectors -> count(vectors.tokens());
                 case Local.GenerationNews.Ended ended -> {
                     promptTokens -= ended.cachedTokens();
@@ -77,7 +85,9 @@ public final class Meter {
             promptTokens = 0;
         }
 
-        private void count(long tokens) {
+        private void count(long more) {
+            long tokens = unbooked + more;
+            unbooked = 0;
             if (people != null && person.isPresent() && tokens > 0) {
                 people.count(person.getAsLong(), tokens);
             }
