@@ -9,7 +9,7 @@ import shoal.bridge.kernel.Op;
 /** Cuts a batch's attention into {@link AttentionBlock}s, and spreads them over a pool. */
 final class BatchAttention {
     /** Queries that share a page of keys and values once it is in the cache, at most (except for one token's heads). */
-    private static final int QUERIES_TOGETHER = 36;
+    private static final int QUERIES_TOGETHER = 72;
 
     /** One of attention's multiplications takes as long as so many of a quantised matrix. */
     private static final int COST = 4;
@@ -48,7 +48,9 @@ final class BatchAttention {
         int heads = op.heads();
         int size = cache.part(op.layer()).size();
         int group = heads / own.all();
-        int together = Math.max(1, QUERIES_TOGETHER / group);
+        // A step's draft tokens share one pass over the cache, unless threads would have no block then.
+        int parts = Math.ceilDiv(pool.threads(), Math.max(1, kvHeads));
+        int together = Math.max(1, Math.min(QUERIES_TOGETHER / group, Math.ceilDiv(rows, parts)));
         long seen = 0;
         for (int t = 0; t < rows; t++) {
             seen += batch.position(t) + 1 - op.scores().first(batch.position(t));

@@ -1,28 +1,39 @@
 package shoal.verticles.inferencestage;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
+import shoal.bridge.generate.Snapshots;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
+import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.Slice;
 import shoal.verticles.TinyModels;
 
 /** A stage with the whole model begins steps that nobody has asked for yet. Whatever comes instead, no answer changes. */
@@ -56,6 +67,66 @@ class EarlyStepTest {
                 assertEquals(0, stage.pagesInUse());
             }
         }
+    }
+
+    /** Steps are begun. Every sixth is then asked for with another token, and some list a snapshot behind their token. */
+    @Test
+    void leavesWindowsAndSnapshotsAsPlainStepsDo() throws IOException {
+        try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
+                        .kernels();
+                ModelFile file = ModelFile.open(TinyModels.file("gemma4-e2b"));
+                Stage stage = Architectures.open(
+                        file,
+                        new LayerRange(0, Architectures.config(file.header()).layers() - 1),
+                        new StageSettings(kernels, 512, CacheType.F16));
+                SequenceMemory memory = stage.openSequence();
+                SequenceMemory plain = stage.openSequence()) {
+            MemorySegment logits = MemorySegment.ofArray(new float[stage.outputWidth()]);
+            MemorySegment expected = MemorySegment.ofArray(new float[stage.outputWidth()]);
+            var early = new EarlyStep(stage, _ -> logits);
+            int claimed = 0;
+            for (int position = 0; position < 120; position++) {
+                int[] ids = {position % 6 == 5 ? 12 : 11};
+                List<Integer> snapshots = position % 4 == 0 ? List.of(position + 1) : List.of();
+                var head = new BatchHead(
+                        7,
+                        Epoch.FIRST,
+                        position,
+                        0,
+                        0,
+                        List.of(new Slice(1, position, 1, true).withSnapshots(snapshots)));
+                if (early.claim(head, ids) instanceof EarlyStep.Begun begun) {
+                    early.finish(begun, head);
+                    claimed++;
+                } else {
+                    step(stage, memory, position, ids, snapshots, logits);
+                }
+                step(stage, plain, position, ids, snapshots, expected);
+
+                assertEquals(-1, logits.mismatch(expected), "at " + position);
+                assertArrayEquals(plain.snapshots(), memory.snapshots());
+                assertEquals(plain.sizeBytes(), memory.sizeBytes());
+                early.follow(
+                        head,
+                        Batch.ofTokens(memory, position, ids, Batch.Wanted.LAST),
+                        List.of(new Frame.SampledToken(1, position + 1, 11, 0, List.of(), SamplingState.START)));
+                early.advance();
+            }
+            early.undo();
+            assertTrue(claimed > 50, "claimed " + claimed);
+        }
+    }
+
+    private static void step(
+            Stage stage,
+            SequenceMemory memory,
+            int position,
+            int[] ids,
+            List<Integer> snapshots,
+            MemorySegment logits) {
+        var slice = new Batch.Slice(memory, position, 1, Batch.Wanted.LAST);
+        Snapshots.dropOthers(slice, snapshots);
+        stage.run(new Batch(List.of(Snapshots.taking(slice, snapshots)), new Batch.Input.Tokens(ids)), logits);
     }
 
     private static void converse(LocalGenerator alone, StageLoop loop) {

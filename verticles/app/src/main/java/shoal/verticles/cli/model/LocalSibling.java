@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.ModelDrafter;
@@ -20,8 +21,11 @@ import shoal.verticles.store.GgufListing;
 
 /** The draft model of a command that computes in its own process: a named one, or the smallest sibling at hand for which there is memory. */
 final class LocalSibling implements SiblingDrafter {
-    /** Finding and opening one takes about as long as it saves in so many steps, so a shorter answer goes without. */
-    private static final int STEPS_BEFORE_SEARCH = 16;
+    /**
+     * Its first use takes a quarter of a second: its weights are mapped, it reads the text so far, and its code is cold. So it waits
+     * until that is at most 3 % of the answer's time.
+     */
+    private static final long WAIT_NANOS = 8_000_000_000L;
 
     private static final int MOST_CANDIDATES = 8;
 
@@ -31,7 +35,8 @@ final class LocalSibling implements SiblingDrafter {
     private final long positions;
     private @Nullable LocalModel small;
     private @Nullable ModelDrafter drafter;
-    private long steps;
+    private @Nullable Long firstAskedNanos;
+    private boolean hasSearched;
 
     LocalSibling(LocalModel large, FoundModel file, ComputeOptions compute, long positions) {
         this.large = large;
@@ -57,9 +62,15 @@ final class LocalSibling implements SiblingDrafter {
 
     @Override
     public @Nullable ModelDrafter model() {
-        if (drafter == null
-                && ++steps == STEPS_BEFORE_SEARCH
-                && SiblingSize.isSmallEnough(0, large.header().dataEnd())) {
+        if (!SiblingSize.isSmallEnough(0, large.header().dataEnd())) {
+            return drafter; // So small a model has a draft model only for trying it out.
+        }
+        firstAskedNanos = Objects.requireNonNullElseGet(firstAskedNanos, System::nanoTime);
+        if (System.nanoTime() - firstAskedNanos < WAIT_NANOS) {
+            return null;
+        }
+        if (drafter == null && !hasSearched) {
+            hasSearched = true;
             for (Path candidate : candidates()) {
                 if (opens(candidate)) {
                     break;
