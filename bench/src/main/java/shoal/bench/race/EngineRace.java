@@ -121,7 +121,7 @@ final class EngineRace {
                     median(runs.shares()),
                     "read GB/s",
                     median(runs.bandwidths()) / 1e9,
-                    "with weights in the cache",
+                    "from the cache",
                     side == first ? inCache * median(runs.generation()) : Double.NaN,
                     "load s",
                     side.loadSeconds()));
@@ -197,7 +197,7 @@ final class EngineRace {
         for (Phase phase : Phase.values()) {
             double ratio = ratio(ours.of(phase), List.of(theirs.of(phase)));
             if (!Double.isNaN(ratio)) {
-                cells.addAll(List.of("Shoal's lead: " + phase.label, ratio));
+                cells.addAll(List.of("lead: " + phase.label, ratio));
             }
         }
         return cells.toArray();

@@ -144,9 +144,9 @@ class EngineCommandTest {
                 1e-6);
         assertEquals(
                 rows.get(0).get("at depth").asDouble() / 5,
-                rows.get(2).get("Shoal's lead: generation at depth").asDouble(),
+                rows.get(2).get("lead: generation at depth").asDouble(),
                 1e-6);
-        for (String cell : List.of("of read bandwidth", "read GB/s", "with weights in the cache")) {
+        for (String cell : List.of("of read bandwidth", "read GB/s", "from the cache")) {
             assertTrue(rows.get(0).get(cell).asDouble() > 0, rows::toString);
         }
         String notes = json.get("notes").toString();
