@@ -1,4 +1,4 @@
-/* A group of 16 blocks of one row in registers of 512 bits. rows.h includes this file. */
+/* A group of 16 blocks of one row in registers of 512 bits. rows_512.h includes this file. */
 
 /* Asks for memory between two loads, and keeps the compiler from gathering requests: those that come in a burst wait for each other. */
 INLINE void ask_between(const uint8_t *p) {

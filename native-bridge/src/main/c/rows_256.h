@@ -155,7 +155,7 @@ INLINE void add_strips(int type, int rows, int count, const uint8_t *p, size_t a
             sums[r][t] = now(has_halves(type) ? sum : unbiased(type, sum, load32(x[t].sums)));
         }
     }
-    if (type_parts(type) == 1 && wanted < STRIP_BLOCKS) { /* The activations are zeros there, so the other lanes add -0. */
+    if (type_parts(type) == 1 && wanted < STRIP_BLOCKS) { /* What lies behind the row adds a zero that changes no sum. */
         __m256i is_wanted = first_lanes(wanted, 0);
         __m256 mask = _mm256_castsi256_ps(is_wanted), nothing = _mm256_set1_ps(-0.0f);
         EACH(r, rows) {

@@ -305,7 +305,7 @@ class HouseTest {
 
         may("bridge.kernel", "codec.base", "codec.gguf");
         may("bridge.hash", "bridge.library", "codec.base", "codec.metainfo");
-        may("bridge.kernel.host", "bridge.kernel", "codec.base", "codec.gguf");
+        may("bridge.kernel.host", "bridge.kernel", "bridge.library", "codec.base", "codec.gguf");
         may("bridge.kernel.scalar", "bridge.kernel", "bridge.kernel.host", "codec.base", "codec.gguf");
         may(
                 "bridge.kernel.vector",
@@ -816,6 +816,7 @@ class HouseTest {
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
         may("bench.serving", "verticles.cli.files", "verticles.path", "codec.base", "codec.gguf");
         may("bench.race", "verticles.cli.files");
+        may("bench.race", "bridge.kernel.ffm", "bridge.kernel.host", "bridge.kernel.scalar", "bridge.library");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");
         may(
                 "bench.gpu",

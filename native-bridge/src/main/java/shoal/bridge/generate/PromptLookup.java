@@ -8,7 +8,7 @@ import shoal.codec.draft.Proposal;
 /** Drafts without a second model. A {@link LocalGenerator} that is given it chooses among {@link LongestMatch}, the grammar and the draft block. */
 public final class PromptLookup implements Drafter {
     /** A match of one token has less. */
-    private static final double LEAST_CONFIDENCE = 0.3;
+    private static final double LEAST_CONFIDENCE = 0.2;
 
     @Override
     public int[] draft(TokenHistory history, int most) {

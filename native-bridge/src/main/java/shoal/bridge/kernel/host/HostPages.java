@@ -66,8 +66,9 @@ final class HostPages implements BlockPool<HostPages.Page> {
 
         Slab(int pages, long pageBytes) {
             long bytes = pages * pageBytes;
+            // Whole pages travel to the helpers of a group, so none may hold what the process has freed.
             MemorySegment memory = bytes >= LargePages.BYTES && NativeAccess.isAllowed()
-                    ? UntouchedMemory.allocate(bytes, arena)
+                    ? UntouchedMemory.allocate(bytes, arena).fill((byte) 0)
                     : arena.allocate(bytes, 64);
             for (int i = 0; i < pages; i++) {
                 free.addLast(new Page(this, memory.asSlice(i * pageBytes, pageBytes)));

@@ -99,16 +99,15 @@ final class EarlyStep {
             return false;
         }
         long since = System.nanoTime();
-        Begun step = begun == null ? prepare() : begun;
-        begun = step;
         try {
+            Begun step = begun == null ? prepare() : begun;
             computeUpTo(step, done + 1);
-        } catch (RuntimeException failure) {
+            step.spentNanos += System.nanoTime() - since;
+            return true;
+        } catch (RuntimeException | Error failure) {
             undo(); // The coordinator's own step will meet it again, and report it.
             return false;
         }
-        step.spentNanos += System.nanoTime() - since;
-        return true;
     }
 
     /** A recurrent state would have to be copied in each step, which costs what beginning early gains. */
@@ -128,6 +127,7 @@ final class EarlyStep {
         }
         var batch = new Batch(slices, new Batch.Input.Tokens(ids));
         var step = new Begun(next, batch, outputs.apply(stage.outputBytes(batch)));
+        begun = step;
         for (Token token : next) {
             if (Arrays.binarySearch(token.memory().snapshots(), token.position()) < 0) {
                 token.memory().snapshot();

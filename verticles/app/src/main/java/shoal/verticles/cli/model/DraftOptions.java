@@ -14,7 +14,7 @@ final class DraftOptions {
             names = "--draft",
             paramLabel = "MODEL",
             description =
-                    "A smaller model with the same vocabulary, which drafts; else one is looked for. The text stays the same.")
+                    "A smaller model with the same vocabulary, which drafts after the first 8 s; else one is looked for. The text stays the same.")
     private @Nullable String draft;
 
     @Option(names = "--lookup", description = "Draft without a second model.")

@@ -22,8 +22,8 @@ import shoal.verticles.store.GgufListing;
 /** The draft model of a command that computes in its own process: a named one, or the smallest sibling at hand for which there is memory. */
 final class LocalSibling implements SiblingDrafter {
     /**
-     * Its first use takes a quarter of a second: its weights are mapped, it reads the text so far, and its code is cold. So it waits
-     * until that is at most 3 % of the answer's time.
+     * Its first use takes a quarter of a second: its weights are mapped, it reads the text so far, and its code is cold. Waiting
+     * so long after the first step keeps that to 3 % of an answer.
      */
     private static final long WAIT_NANOS = 8_000_000_000L;
 
