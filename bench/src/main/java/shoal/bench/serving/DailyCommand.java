@@ -66,17 +66,16 @@ public final class DailyCommand extends BenchCommand {
             names = "--warm",
             defaultValue = "20",
             paramLabel = "N",
-            description = "Further answers in the last round, before warm ones are timed (default: ${DEFAULT-VALUE}).")
+            description = "Answers between the later ones and the warm ones (default: ${DEFAULT-VALUE}).")
     private int warmAnswers;
 
     private int asked;
 
-    /** What one start has shown. The engine's rate is that of a warm process of its own, just before the start and after the later answers. */
+    /** What one start has shown. */
     private record Round(
             double startSeconds,
             double firstRate,
             double laterRate,
-            double engineRate,
             double megabytes,
             double threads,
             double togetherRate) {}
@@ -90,11 +89,7 @@ public final class DailyCommand extends BenchCommand {
                 .setting("model", String.valueOf(model.getFileName()))
                 .setting("rounds", rounds);
         Path scratch = Files.createTempDirectory("shoal-daily-");
-        try (var engine = ShoalSide.start(model, "auto", Runtime.getRuntime().availableProcessors(), 2 * TOKENS)) {
-            progress("daily: the engine alone warms up …");
-            for (int i = 0; i < LATER_ANSWERS; i++) {
-                rateOf(engine);
-            }
+        try {
             var sides = new LinkedHashMap<DailyServer.Launch, List<Round>>();
             sides.put(DailyServer.shoal(scratch, "up", model.toString(), "--no-port-mapping"), new ArrayList<>());
             if (ollama != null) {
@@ -105,27 +100,20 @@ public final class DailyCommand extends BenchCommand {
             for (int round = 0; round <= rounds; round++) {
                 for (DailyServer.Launch side : sides.keySet()) {
                     progress("daily: " + side.name() + (round == 0 ? ", first start" : ", round " + round) + " …");
-                    boolean isOurs = side.equals(sides.firstEntry().getKey());
-                    double before = isOurs && round > 0 ? rateOf(engine) : Double.NaN;
                     try (var server = new DailyServer(side)) {
                         DailyServer.Answer first = server.firstAnswer(prompt(), round == 0 ? 2 : TOKENS);
                         if (round == 0) {
                             report.setting(side.name() + "'s first start, s", first.sinceStartSeconds());
                             continue;
                         }
-                        double later = laterRate(server);
                         sides.get(side)
                                 .add(new Round(
                                         first.sinceStartSeconds(),
                                         first.rate(),
-                                        later,
-                                        isOurs ? (before + rateOf(engine)) / 2 : Double.NaN,
+                                        laterRate(server),
                                         server.residentBytes() / 1e6,
                                         server.threads(),
                                         togetherRate(server)));
-                        if (round == rounds && isOurs) {
-                            report.ratio("warm answers: Shoal over its engine", warm(server, engine), AIM_OF_ENGINE);
-                        }
                         if (round == rounds) {
                             Thread.sleep(Duration.ofSeconds(restSeconds));
                             idle.put(side, server.percentOfACore(WINDOW));
@@ -143,6 +131,7 @@ public final class DailyCommand extends BenchCommand {
                     "threads", Math.round(median(all, Round::threads)),
                     "idle, % of a core", idle.getOrDefault(side, Double.NaN)));
             compare(report, List.copyOf(sides.values()));
+            compareWithEngine(report, scratch);
             return report;
         } finally {
             CommandPeer.delete(scratch);
@@ -181,14 +170,35 @@ public final class DailyCommand extends BenchCommand {
         }
     }
 
-    /** Answers and the engine take turns, once the JIT compilers have had their time. */
-    private Spread warm(DailyServer server, ShoalSide engine) throws IOException {
-        for (int i = 0; i < warmAnswers; i++) {
-            server.answer(prompt(), TOKENS);
+    /** In a start of its own without drafts, which the engine has not either. They take turns: at once, and when the JIT compilers are done. */
+    private void compareWithEngine(Report report, Path scratch) throws IOException, InterruptedException {
+        progress("daily: Shoal without drafts, beside its engine …");
+        var plain = DailyServer.shoal(
+                scratch, "up", model.toString(), "--no-port-mapping", "--set=coordinator.drafting=false");
+        try (var engine = ShoalSide.start(model, "auto", Runtime.getRuntime().availableProcessors(), 2 * TOKENS)) {
+            for (int i = 0; i < LATER_ANSWERS; i++) {
+                rateOf(engine);
+            }
+            try (var server = new DailyServer(plain)) {
+                server.firstAnswer(prompt(), TOKENS);
+                report.ratio("later answers: Shoal over its engine", inTurns(server, engine), AIM_OF_ENGINE);
+                for (int i = 0; i < warmAnswers; i++) {
+                    server.answer(prompt(), TOKENS);
+                }
+                report.ratio("warm answers: Shoal over its engine", inTurns(server, engine), AIM_OF_ENGINE);
+            }
         }
+    }
+
+    /** Each answer over the mean of the engine's turns before and after it. */
+    private Spread inTurns(DailyServer server, ShoalSide engine) throws IOException {
         var ratios = new ArrayList<Double>();
-        for (int i = 0; i < 2 * LATER_ANSWERS; i++) {
-            ratios.add(server.answer(prompt(), TOKENS).rate() / rateOf(engine));
+        double before = rateOf(engine);
+        for (int i = 0; i < LATER_ANSWERS; i++) {
+            double answer = server.answer(prompt(), TOKENS).rate();
+            double after = rateOf(engine);
+            ratios.add(2 * answer / (before + after));
+            before = after;
         }
         return Spread.of(ratios);
     }
@@ -204,13 +214,6 @@ public final class DailyCommand extends BenchCommand {
             report.ratio("four at once: Shoal over Ollama", pairs(ours, theirs, Round::togetherRate), 3.0);
             report.ratio("memory: Ollama's over Shoal's", pairs(theirs, ours, Round::megabytes), 1.0);
         }
-        report.row("what", "the engine", "later answers, tokens/s", median(ours, Round::engineRate));
-        report.ratio(
-                "later answers: Shoal over its engine",
-                Spread.of(ours.stream()
-                        .map(round -> round.laterRate() / round.engineRate())
-                        .toList()),
-                AIM_OF_ENGINE);
     }
 
     private static Spread pairs(List<Round> above, List<Round> below, ToDoubleFunction<Round> figure) {

@@ -21,7 +21,7 @@ import shoal.codec.wire.Slice;
  * computing thread alone.
  */
 final class EarlyStep {
-    /** So many steps in a row must have been foreseen. Drafts come in runs, and a draft model needs the cores between two steps. */
+    /** So many steps in a row must have been foreseen. A step with drafts is not, and those come in runs. */
     private static final int FORESEEN_BEFORE = 2;
 
     private final Stage stage;

@@ -719,7 +719,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             return;
         }
         Callable<@Nullable Frame> step = () -> {
-            compute.whileIdle(member.stage()::computeAhead);
+            compute.whileIdle(() -> !host.hasDraftModel() && member.stage().computeAhead());
             return task.run(member);
         };
         compute(member, step).onComplete(result -> {

@@ -346,6 +346,11 @@ public final class StageHost implements AutoCloseable {
         return !chain.isEmpty() && chain.getLast().isLast() ? chain : List.of();
     }
 
+    /** Whether a draft model runs in this process. It needs the cores between two steps. */
+    boolean hasDraftModel() {
+        return draftBytes > 0;
+    }
+
     /** Leaves so much to this machine's draft models. Returns whether a stage's room changes by that. */
     boolean leaveToDrafts(long bytes) {
         List<Stage> stages = usable().stream().map(Open::stage).toList();
