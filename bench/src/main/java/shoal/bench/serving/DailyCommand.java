@@ -174,7 +174,12 @@ public final class DailyCommand extends BenchCommand {
     private void compareWithEngine(Report report, Path scratch) throws IOException, InterruptedException {
         progress("daily: Shoal without drafts, beside its engine …");
         var plain = DailyServer.shoal(
-                scratch, "up", model.toString(), "--no-port-mapping", "--set=coordinator.drafting=false");
+                scratch,
+                "up",
+                model.toString(),
+                "--no-port-mapping",
+                "--set=coordinator.drafting=false",
+                DailyServer.IN_TURNS);
         try (var engine = ShoalSide.start(model, "auto", Runtime.getRuntime().availableProcessors(), 2 * TOKENS)) {
             for (int i = 0; i < LATER_ANSWERS; i++) {
                 rateOf(engine);

@@ -32,6 +32,9 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** One start of a server with Ollama's API, on loopback. */
 final class DailyServer implements AutoCloseable {
+    /** For a machine that takes turns with another process. It would give way to that one, and be slow in its own turn. */
+    static final String IN_TURNS = "--set=compute.givesWay=false";
+
     private static final Duration PATIENCE = Duration.ofMinutes(5);
     private static final Duration POLL = Duration.ofMillis(50);
 

@@ -86,6 +86,7 @@ final class DraftSide implements AutoCloseable {
 
     private DailyServer start(Path home, List<String> command) throws IOException, InterruptedException {
         var words = new ArrayList<>(command);
+        words.add(DailyServer.IN_TURNS);
         if (layout != Layout.ONE_MACHINE) {
             words.add("--set=compute.threads=" + settings.threads());
         }
