@@ -1,6 +1,7 @@
 package shoal.bridge.model.arch;
 
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
@@ -19,72 +20,28 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 
-/** The table of architectures, and the factory of a {@link Stage}. */
+/** Finds the architecture of a file, and opens its layers as a {@link Stage}. */
 public final class Architectures {
-    private static final List<Architecture> ALL = List.of(
-            new LlamaArchitecture(),
-            new Smollm3Architecture(),
-            new Qwen2Architecture("qwen2"),
-            new Qwen2MoeArchitecture(),
-            new Qwen3Architecture(),
-            new Qwen3MoeArchitecture(),
-            new Gemma2Architecture(),
-            new Gemma3Architecture(),
-            new Phi3Architecture(),
-            new GptOssArchitecture(),
-            new OlmoeArchitecture(),
-            new GraniteArchitecture("granite"),
-            new Starcoder2Architecture(),
-            new StablelmArchitecture(),
-            new Qwen35Architecture("qwen35"),
-            new Qwen35Architecture("qwen35moe"),
-            new Qwen35Architecture("qwen3next"),
-            new Qwen4Architecture(),
-            new Qwen3VlArchitecture("qwen3vl"),
-            new Qwen3VlArchitecture("qwen3vlmoe"),
-            new Qwen2Architecture("qwen2vl"),
-            new GemmaArchitecture(),
-            new Gemma3nArchitecture(),
-            new Gemma4Architecture(),
-            new DeepSeek2Architecture(),
-            new DeepSeek4Architecture(),
-            new Glm4MoeArchitecture(),
-            new MinimaxM2Architecture(),
-            new Mistral3Architecture(),
-            new Lfm2Architecture("lfm2"),
-            new Lfm2Architecture("lfm2moe"),
-            new NemotronHArchitecture("nemotron_h"),
-            new NemotronHArchitecture("nemotron_h_moe"),
-            new Olmo2Architecture(),
-            new GraniteArchitecture("granitemoe"),
-            new Llama4Architecture(),
-            new BertArchitecture(),
-            new NomicBertArchitecture(),
-            new GemmaEmbeddingArchitecture());
-
     private Architectures() {}
 
     /** The families of safetensors checkpoints that can be converted. */
     public static List<CheckpointFamily> checkpointFamilies() {
-        return List.of(
-                LlamaArchitecture.LLAMA,
-                LlamaArchitecture.MISTRAL,
-                Qwen2Architecture.QWEN2,
-                Qwen3Architecture.QWEN3,
-                Gemma3Architecture.GEMMA3,
-                GraniteArchitecture.MIXTURE,
-                GraniteArchitecture.DENSE_4);
+        return Families.ALL.stream()
+                .flatMap(each ->
+                        each instanceof Convertible convertible ? convertible.checkpoints().stream() : Stream.empty())
+                .distinct()
+                .toList();
     }
 
     /** What {@code general.architecture} may be. */
     public static List<String> names() {
-        return ALL.stream().map(Architecture::name).toList();
+        return Families.ALL.stream().map(Architecture::name).toList();
     }
 
     /** @throws MalformedException if it is no model, or not supported, naming those that are */
     public static Architecture of(Gguf header) {
         String name = header.architecture();
-        for (Architecture architecture : ALL) {
+        for (Architecture architecture : Families.ALL) {
             if (architecture.name().equals(name)) {
                 return architecture;
             }

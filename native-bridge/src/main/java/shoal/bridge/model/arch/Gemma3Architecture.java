@@ -1,11 +1,11 @@
 package shoal.bridge.model.arch;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.model.Architecture;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
@@ -16,14 +16,14 @@ import shoal.codec.base.LayerRange;
  * Gemma 3: as Gemma 2 with norms of query and key heads instead of soft caps; five windowed layers, rotated by a base
  * of their own, then one that sees all.
  */
-final class Gemma3Architecture implements Architecture {
+final class Gemma3Architecture implements Convertible {
     private static final int LAYERS_PER_WHOLE_ONE = 6;
     private static final float NEAR_ROPE_BASE = 10_000f;
 
     /** The 27 B model scales scores by hidden / heads instead of the head size, and no key says so. */
     private static final int LAYERS_OF_27B = 62;
 
-    static final CheckpointFamily GEMMA3 = new CheckpointFamily(
+    private static final CheckpointFamily GEMMA3 = new CheckpointFamily(
             "Gemma 3",
             "gemma3",
             Map.of("gemma3_text", "Gemma3ForCausalLM", "gemma3", "Gemma3ForConditionalGeneration"),
@@ -63,6 +63,11 @@ final class Gemma3Architecture implements Architecture {
 
     private static double queryScalar(ModelConfig config) {
         return config.layers() == LAYERS_OF_27B ? (double) config.hidden() / config.heads() : config.headSize();
+    }
+
+    @Override
+    public List<CheckpointFamily> checkpoints() {
+        return List.of(GEMMA3);
     }
 
     @Override

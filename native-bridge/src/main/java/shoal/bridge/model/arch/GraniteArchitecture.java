@@ -1,11 +1,11 @@
 package shoal.bridge.model.arch;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.model.Architecture;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
@@ -13,8 +13,8 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
 /** Granite 3, dense or with experts: embedding, residual branches, scores and logits have factors of their own. */
-record GraniteArchitecture(String name) implements Architecture {
-    static final CheckpointFamily MIXTURE = new CheckpointFamily(
+record GraniteArchitecture(String name) implements Convertible {
+    private static final CheckpointFamily MIXTURE = new CheckpointFamily(
             "Granite 3 MoE",
             "granitemoe",
             Map.of("granitemoe", "GraniteMoeForCausalLM"),
@@ -38,7 +38,7 @@ record GraniteArchitecture(String name) implements Architecture {
                     1),
             null);
 
-    static final CheckpointFamily DENSE_4 = new CheckpointFamily(
+    private static final CheckpointFamily DENSE_4 = new CheckpointFamily(
             "Granite 4 without Mamba",
             "granite",
             Map.of("granitemoehybrid", "GraniteMoeHybridForCausalLM"),
@@ -47,6 +47,11 @@ record GraniteArchitecture(String name) implements Architecture {
             Set.of(CheckpointFamily.Trait.INTERLEAVED_ROPE, CheckpointFamily.Trait.GRANITE_4),
             MIXTURE.defaults(),
             null);
+
+    @Override
+    public List<CheckpointFamily> checkpoints() {
+        return List.of(MIXTURE, DENSE_4);
+    }
 
     @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {

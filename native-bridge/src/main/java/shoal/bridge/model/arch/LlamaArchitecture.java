@@ -1,19 +1,19 @@
 package shoal.bridge.model.arch;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
 import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** Llama 2 and 3, Mistral, TinyLlama, SmolLM2, and Mixtral's experts (llama.cpp, architecture llama). */
-final class LlamaArchitecture implements Architecture {
-    static final CheckpointFamily LLAMA = new CheckpointFamily(
+final class LlamaArchitecture implements Convertible {
+    private static final CheckpointFamily LLAMA = new CheckpointFamily(
             "Llama",
             "llama",
             Map.of("llama", "LlamaForCausalLM"),
@@ -23,7 +23,7 @@ final class LlamaArchitecture implements Architecture {
             Map.of("max_position_embeddings", 2_048),
             null);
 
-    static final CheckpointFamily MISTRAL = new CheckpointFamily(
+    private static final CheckpointFamily MISTRAL = new CheckpointFamily(
             "Mistral",
             "llama",
             Map.of("mistral", "MistralForCausalLM"),
@@ -40,6 +40,11 @@ final class LlamaArchitecture implements Architecture {
                     "sliding_window",
                     4_096),
             null);
+
+    @Override
+    public List<CheckpointFamily> checkpoints() {
+        return List.of(LLAMA, MISTRAL);
+    }
 
     @Override
     public String name() {

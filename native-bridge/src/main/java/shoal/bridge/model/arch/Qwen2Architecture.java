@@ -1,19 +1,19 @@
 package shoal.bridge.model.arch;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
 import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** Qwen 2 and 2.5: biases on queries, keys and values. */
-record Qwen2Architecture(String name) implements Architecture {
-    static final CheckpointFamily QWEN2 = new CheckpointFamily(
+record Qwen2Architecture(String name) implements Convertible {
+    private static final CheckpointFamily QWEN2 = new CheckpointFamily(
             "Qwen 2",
             "qwen2",
             Map.of("qwen2", "Qwen2ForCausalLM"),
@@ -22,6 +22,11 @@ record Qwen2Architecture(String name) implements Architecture {
             Set.of(Trait.QKV_BIAS),
             Map.of("max_position_embeddings", 32_768, "max_window_layers", 28),
             null);
+
+    @Override
+    public List<CheckpointFamily> checkpoints() {
+        return List.of(QWEN2);
+    }
 
     @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {

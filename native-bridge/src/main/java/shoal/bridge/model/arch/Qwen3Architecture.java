@@ -1,19 +1,19 @@
 package shoal.bridge.model.arch;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
 import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** Qwen 3: queries and keys are normed head by head before they are turned. */
-final class Qwen3Architecture implements Architecture {
-    static final CheckpointFamily QWEN3 = new CheckpointFamily(
+final class Qwen3Architecture implements Convertible {
+    private static final CheckpointFamily QWEN3 = new CheckpointFamily(
             "Qwen 3",
             "qwen3",
             Map.of("qwen3", "Qwen3ForCausalLM"),
@@ -22,6 +22,11 @@ final class Qwen3Architecture implements Architecture {
             Set.of(Trait.QK_NORM),
             Map.of("max_position_embeddings", 32_768, "max_window_layers", 28, "head_dim", 128),
             null);
+
+    @Override
+    public List<CheckpointFamily> checkpoints() {
+        return List.of(QWEN3);
+    }
 
     @Override
     public String name() {
