@@ -11,13 +11,16 @@
 
 #define CHUNK_TOKENS 32
 
+/* The value of delta_rule with which a head has key_size decays for each token, one for each row of its state. */
+#define DECAY_BY_ROW 2
+
 /* recalled = the first key times the state. It reads the state in order, because that comes from memory here. */
 INLINE void recall(const struct recurrence *r, float *recalled) {
     int size = r->value_size;
     const float *state = r->state;
     memset(recalled, 0, sizeof(float) * size);
     for (int n = 0; n < r->key_size; n++) {
-        f16s key = f_all(r->keys[n]);
+        f16s key = f_all(r->delta_rule == DECAY_BY_ROW ? r->keys[n] * r->decays[n] : r->keys[n]);
         for (int c = 0; c < size; c += 16, state += 16) {
             _mm_prefetch((const char *)state + 2048, _MM_HINT_T0);
             if (r->delta_rule) {
@@ -28,11 +31,14 @@ INLINE void recall(const struct recurrence *r, float *recalled) {
 }
 
 /* Takes token t through a strip of 16 * width columns from column c on. The strip's rows lie `apart` floats from each other. */
-INLINE void pass_strip(int width, int recalls, const struct recurrence *r, size_t t, int c, float *strip, size_t apart, float *recalled) {
+INLINE void pass_strip(int width, int recalls, int by_row, const struct recurrence *r, size_t t, int c, float *strip, size_t apart,
+                       float *recalled) {
     const float *key = r->keys + t * r->key_stride, *query = r->queries + t * r->key_stride, *next_key = key + r->key_stride;
     size_t value_stride = (size_t)r->heads * r->value_size, at = t * value_stride + c;
     int size = r->key_size;
-    f16s decay = f_all(r->decays[t * r->heads]), update[2], answer[2], next[2];
+    size_t decay_stride = (size_t)r->heads * (by_row ? size : 1);
+    const float *decays = r->decays + t * decay_stride;
+    f16s decay = f_all(by_row ? 1.0f : decays[0]), update[2], answer[2], next[2];
     for (int n = 0; n < size; n += 16) {
         _mm_prefetch((const char *)(next_key + r->key_stride + n), _MM_HINT_T0);
         _mm_prefetch((const char *)(query + r->key_stride + n), _MM_HINT_T0);
@@ -46,7 +52,9 @@ INLINE void pass_strip(int width, int recalls, const struct recurrence *r, size_
         answer[i] = next[i] = f_zero();
     }
     for (int n = 0; n < size; n++, strip += apart) {
-        f16s k = f_all(key[n]), q = f_all(query[n]), next_k = recalls ? f_all(next_key[n]) : k;
+        f16s k = f_all(key[n]), q = f_all(query[n]);
+        f16s next_k = recalls ? f_all(by_row ? next_key[n] * decays[decay_stride + n] : next_key[n]) : k;
+        decay = by_row ? f_all(decays[n]) : decay;
 #pragma GCC unroll 2
         for (int i = 0; i < width; i++) {
             f16s state = f_fma(k, update[i], f_mul(f_load(strip + 16 * i), decay));
@@ -74,7 +82,7 @@ INLINE void copy_strips(int columns, int back, const struct recurrence *r, float
     }
 }
 
-INLINE void recur_in_strips(int width, const struct recurrence *r, float *scratch) {
+INLINE void recur_in_strips(int width, int by_row, const struct recurrence *r, float *scratch) {
     float *recalled = scratch, *strips = scratch + r->value_size;
     int columns = 16 * width, copied = r->tokens > 4;
     size_t apart = copied ? columns : r->value_size;
@@ -87,9 +95,9 @@ INLINE void recur_in_strips(int width, const struct recurrence *r, float *scratc
             float *strip = copied ? strips + (size_t)c * r->key_size : r->state + c;
             for (int t = first; t < first + CHUNK_TOKENS && t < r->tokens; t++) {
                 if (r->delta_rule && t + 1 < r->tokens) {
-                    pass_strip(width, 1, r, t, c, strip, apart, recalled);
+                    pass_strip(width, 1, by_row, r, t, c, strip, apart, recalled);
                 } else {
-                    pass_strip(width, 0, r, t, c, strip, apart, recalled);
+                    pass_strip(width, 0, by_row, r, t, c, strip, apart, recalled);
                 }
             }
         }
@@ -100,9 +108,13 @@ INLINE void recur_in_strips(int width, const struct recurrence *r, float *scratc
 }
 
 static void recur(struct recurrence r, float *scratch) {
-    if (r.value_size % 32 == 0) {
-        recur_in_strips(2, &r, scratch);
+    if (r.delta_rule == DECAY_BY_ROW && r.value_size % 32 == 0) {
+        recur_in_strips(2, 1, &r, scratch);
+    } else if (r.delta_rule == DECAY_BY_ROW) {
+        recur_in_strips(1, 1, &r, scratch);
+    } else if (r.value_size % 32 == 0) {
+        recur_in_strips(2, 0, &r, scratch);
     } else {
-        recur_in_strips(1, &r, scratch);
+        recur_in_strips(1, 0, &r, scratch);
     }
 }

@@ -25,7 +25,7 @@ KERNEL void see_ahead(GLOBAL const float *ahead, GLOBAL int *batch, int records_
 KERNEL void recur(
         STATE_PARAMETERS, GLOBAL const float *queries, GLOBAL const float *keys, GLOBAL const float *values,
         GLOBAL const float *decays, GLOBAL const float *strengths, GLOBAL float *out, int heads, int key_heads, int key_size, int size,
-        int grouped, int delta_rule, int count) {
+        int grouped, int delta_rule, int by_row, int count) {
     EACH(i);
     GLOBAL const Slice *slice = RECORD(i / size / heads);
     int c = i % size, head = i / size % heads;
@@ -39,13 +39,13 @@ KERNEL void recur(
         }
         for (int row = run.first + slice->shift; row < run.end + slice->shift; row++) {
             int key = (row * key_heads + key_head) * key_size, at = row * heads + head;
-            float decay = decays[at], recalled = 0.0f, sum = 0.0f;
+            float decay = by_row ? 1.0f : decays[at], recalled = 0.0f, sum = 0.0f;
             for (int n = 0; delta_rule && n < key_size; n++) {
-                recalled = fma(keys[key + n], state[n * size], recalled);
+                recalled = fma(by_row ? keys[key + n] * decays[at * key_size + n] : keys[key + n], state[n * size], recalled);
             }
             float update = strengths[at] * (values[at * size + c] - decay * recalled);
             for (int n = 0; n < key_size; n++) {
-                float next = fma(keys[key + n], update, state[n * size] * decay);
+                float next = fma(keys[key + n], update, state[n * size] * (by_row ? decays[at * key_size + n] : decay));
                 state[n * size] = next;
                 sum = fma(queries[key + n], next, sum);
             }
@@ -232,7 +232,7 @@ KERNEL void attend_rows(
         int i = base + lane;
         float score = -INFINITY;
         if (i < of_blocks) {
-            int block = selections > 0 ? (int)selected[(wide)token * selections + i / each] : i / each;
+            int block = selections > 0 ? index_within(selected[(wide)token * selections + i / each], 0, finished - 1) : i / each;
             int row = block * each + i % each;
             places[lane] = row_at(batch, others, other_page_bytes, other_tables, block_size / each, size, halves, token, row) - others;
         } else if (i < count) {

@@ -6,6 +6,9 @@ import shoal.codec.base.MalformedException;
 
 /** Determines which stages need a tensor. A model and its shards give the same answers. */
 public final class TensorPlaces {
+    /** The architecture of the draft files that Gemma 4 has beside its models. */
+    public static final String DRAFT_FILE = "gemma4-assistant";
+
     private static final String EMBEDDING = "token_embd.weight";
     private static final String PER_LAYER_TABLE = "per_layer_token_embd.weight";
 
@@ -20,13 +23,14 @@ public final class TensorPlaces {
     public TensorPlaces(Gguf model) {
         String family = model.architecture();
         layers = layerCount(model);
-        blocks = model.requiredInt(family + ".block_count");
+        blocks = blockCount(model);
         int[] ngramLayers = model.ints(family + ".ple.layers");
         ngramLayer = ngramLayers == null || ngramLayers.length == 0 ? -1 : Math.clamp(ngramLayers[0], 0, layers - 1);
         tied = SplitPlanner.hasTiedHead(model);
         String draft = "blk." + layers + ".nextn.";
-        draftEmbeds =
-                model.tensor(draft + "eh_proj.weight") != null && model.tensor(draft + "embed_tokens.weight") == null;
+        draftEmbeds = hasDraftFile(model)
+                || (model.tensor(draft + "eh_proj.weight") != null
+                        && model.tensor(draft + "embed_tokens.weight") == null);
         lfm2 = family.startsWith("lfm2");
     }
 
@@ -44,6 +48,19 @@ public final class TensorPlaces {
         // Some files of DeepSeek V4 name a draft block, and list its ratio, but neither hold nor count it.
         int[] ratios = model.ints("deepseek4.attention.compress_ratios");
         return ratios != null && ratios.length > count ? count : count - drafts;
+    }
+
+    /** Layers and draft blocks. */
+    public static int blockCount(Gguf model) {
+        return model.requiredInt(model.architecture() + ".block_count") + (hasDraftFile(model) ? 1 : 0);
+    }
+
+    /**
+     * Whether the header includes that of a separate draft file. Its keys then keep their names, and its tensors are those of one more
+     * block, as {@code blk.N.draft.NAME}.
+     */
+    public static boolean hasDraftFile(Gguf model) {
+        return !model.architecture().equals(DRAFT_FILE) && model.metadata().containsKey(DRAFT_FILE + ".block_count");
     }
 
     /** The layers that a file has: a shard's range, or all. */

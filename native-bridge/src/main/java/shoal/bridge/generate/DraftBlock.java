@@ -18,7 +18,8 @@ import shoal.codec.wire.Slice;
 /**
  * Guesses tokens with the block that a model carries for that (multi-token prediction: DeepSeek-V3 report, section 2.2). The block reads
  * each token together with the model's final state of the position before. Guesses never change a text, so a state that is missing
- * after a fork or a failover is replaced by zeros. One thread at a time.
+ * after a fork or a failover is replaced by zeros. Gemma 4's block {@linkplain shoal.bridge.model.ModelLayout#draftReadsModel reads the
+ * model's keys and values}, and so needs no position of its own for a guess. One thread at a time.
  */
 public final class DraftBlock {
     private static final System.Logger LOG = System.getLogger(DraftBlock.class.getName());
@@ -31,6 +32,7 @@ public final class DraftBlock {
     private final Stage block;
     private final int hidden;
     private final int width;
+    private final boolean readsModel;
     private final float[] logits;
     private float[] modelStates = {};
     private float[] input = {};
@@ -40,7 +42,8 @@ public final class DraftBlock {
     private DraftBlock(Stage block) {
         this.block = block;
         hidden = block.config().hidden();
-        width = hidden + 1;
+        width = block.inputWidth();
+        readsModel = block.layout().draftReadsModel();
         logits = new float[block.outputWidth()];
     }
 
@@ -139,6 +142,18 @@ public final class DraftBlock {
             int from = read;
             int last = unread.size();
             consume(last);
+            if (readsModel) {
+                if (position == base) {
+                    return new int[0];
+                }
+                if (last > 1) {
+                    run(from, last - 1, Batch.Wanted.NONE);
+                }
+                // Every guess is made from the model's last position.
+                from = position - 1;
+                last = 0;
+                System.arraycopy(stateBefore, 0, input, 0, width);
+            }
             put(last, stateBefore, 0, token);
             var guesses = new int[Math.clamp(block.contextLength() - position, 0, most)];
             for (int i = 0; i < guesses.length; i++) {
@@ -149,7 +164,7 @@ public final class DraftBlock {
                 guesses[i] = sampler.sample(logits, position + 1 + i, NO_HISTORY, SamplingState.START)
                         .id();
                 put(0, ownStates, last * width, guesses[i]);
-                from += last + 1;
+                from += readsModel ? 0 : last + 1;
                 last = 0;
             }
             return guesses;
@@ -169,7 +184,11 @@ public final class DraftBlock {
         private void consume(int count) {
             input = atLeast(input, count + 1);
             for (int row = 0; row < count; row++) {
-                put(row, stateBefore, 0, unread.get(row)[hidden]);
+                if (readsModel) {
+                    System.arraycopy(unread.get(row), 0, input, row * width, width);
+                } else {
+                    put(row, stateBefore, 0, unread.get(row)[hidden]);
+                }
                 stateBefore = unread.get(row);
             }
             unread.subList(0, count).clear();

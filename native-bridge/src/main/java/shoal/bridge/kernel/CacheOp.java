@@ -110,7 +110,7 @@ public sealed interface CacheOp extends Op.Described {
      * Gated DeltaNet (Yang et al. 2024) and Mamba-2 (Dao and Gu 2024). Each value head has a state S (keySize, value size). For
      * each token u = strength * v, or by the delta rule strength * (v - decay * k·S); then S = decay * S + k uᵀ, and out = q·S.
      *
-     * @param decays (T, value heads), as strengths
+     * @param decays (T, value heads), as strengths. With the delta rule, a head may instead have one decay for each row of S
      * @param grouped whether neighbouring value heads share a key head; otherwise head h has key head h mod their number
      */
     record Recurrence(
@@ -126,7 +126,12 @@ public sealed interface CacheOp extends Op.Described {
             Slot out)
             implements CacheOp {
         public int heads() {
-            return decays.width();
+            return strengths.width();
+        }
+
+        /** 1, or the size of a key. */
+        public int decaysOfHead() {
+            return decays.width() / heads();
         }
 
         public int keyHeads() {

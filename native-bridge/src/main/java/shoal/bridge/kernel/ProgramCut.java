@@ -78,6 +78,16 @@ public final class ProgramCut {
         return end;
     }
 
+    /** The index after the first operation that writes the final states, or the body's end. */
+    public int afterFinalStates() {
+        for (int i = 0; program.finalStates() != null && i < program.body().size(); i++) {
+            if (program.finalStates().equals(OpUse.of(program.body().get(i)).overwritten())) {
+                return i + 1;
+            }
+        }
+        return program.body().size();
+    }
+
     private static boolean needsAllTokens(Op op) {
         return switch (op) {
             case Op.Embed _,

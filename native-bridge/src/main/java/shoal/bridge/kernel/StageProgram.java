@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param layerStarts for each layer the index of its first operation in the body; may be empty if each layer has one
  *     {@link Op.Store}
  * @param pictures a second input of a first stage whose model has vision; no operation changes it
- * @param finalStates a second output of a last stage, for all tokens, which feeds a draft block
+ * @param finalStates a second output of a last stage, for all tokens, which feeds a draft block. If the body writes it twice, tokens
+ *     whose logits are not wanted may keep the first rows
  */
 public record StageProgram(
         List<Slot> slots,

@@ -18,6 +18,8 @@ import shoal.codec.gguf.TensorInfo;
  */
 final class Blueprint {
     /** The values of {@code expert_gating_func}. */
+    static final int SOFTMAX = 1;
+
     static final int SIGMOID = 2;
 
     static final int ROOT_OF_SOFTPLUS = 4;
@@ -61,6 +63,11 @@ final class Blueprint {
                 key,
                 MetadataValue.Array.ofInts(
                         IntStream.range(0, recipe.layers()).map(value).toArray()));
+    }
+
+    /** A window or the like: 2,048 positions of a context of 131,072, and so few of a tiny one that a short text exceeds them. */
+    int span() {
+        return recipe.context() / 64;
     }
 
     void yarn(float factor) {

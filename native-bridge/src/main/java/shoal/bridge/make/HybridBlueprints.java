@@ -1,14 +1,18 @@
 package shoal.bridge.make;
 
 import java.util.function.IntUnaryOperator;
+import shoal.codec.gguf.MetadataValue;
 
-/** The tensors and keys of LFM2 and Nemotron-H, which mix attention with convolutions and with Mamba-2. */
+/** The tensors and keys of LFM2, Nemotron-H and Granite 4 H, which mix attention with convolutions and with Mamba-2. */
 final class HybridBlueprints {
     /** The layers of LFM2-1.2B: convolution or attention. */
     private static final String LFM2_LAYERS = "CCACCACCACACACAC";
 
     /** The period of Nemotron 3 Nano's layers: Mamba-2, feed-forward or attention. */
     private static final String NEMOTRON_LAYERS = "MFMFMAF";
+
+    /** The period of Granite 4.0 H's layers. */
+    private static final String GRANITE_LAYERS = "MMMMMAMMMM";
 
     private HybridBlueprints() {}
 
@@ -51,6 +55,21 @@ final class HybridBlueprints {
                 case 'A' -> b.attention();
                 default -> ungated(b);
             }
+        });
+    }
+
+    static void granite(Blueprint b) {
+        IntUnaryOperator kind = kinds(b, b.recipe.layers() < GRANITE_LAYERS.length() ? "MMA" : GRANITE_LAYERS);
+        b.keys.put("rope.scaling.finetuned", new MetadataValue.Bool(false));
+        b.norms("output_norm");
+        b.eachLayer(layer -> {
+            b.norms("attn_norm", "ffn_norm");
+            if (kind.applyAsInt(layer) == 'A') {
+                b.attention();
+            } else {
+                mamba(b);
+            }
+            b.feedForward();
         });
     }
 

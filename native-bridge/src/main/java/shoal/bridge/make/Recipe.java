@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.GgmlType;
@@ -57,20 +58,45 @@ public record Recipe(
         EXPERT_FEED_FORWARD_KEY
     }
 
+    /** What a family's tiny model has: no experts, routed ones, or a shared one too. */
+    private enum FeedForward {
+        DENSE,
+        ROUTED,
+        SHARED
+    }
+
     /** Families by {@code general.architecture}. */
     public enum Family {
         LLAMA("llama", null),
         SMOLLM3("smollm3", "smaug-bpe"),
         QWEN2("qwen2", "qwen2", Trait.QUERY_KEY_VALUE_BIAS),
-        QWEN2MOE("qwen2moe", "qwen2", Trait.QUERY_KEY_VALUE_BIAS, Trait.EXPERT_FEED_FORWARD_KEY),
+        QWEN2MOE(
+                "qwen2moe",
+                "qwen2",
+                null,
+                3,
+                FeedForward.SHARED,
+                Trait.QUERY_KEY_VALUE_BIAS,
+                Trait.EXPERT_FEED_FORWARD_KEY),
         QWEN3("qwen3", "qwen2", Trait.HEAD_NORMS, Trait.HEAD_SIZE_KEYS),
-        QWEN3MOE("qwen3moe", "qwen2", Trait.HEAD_NORMS, Trait.HEAD_SIZE_KEYS, Trait.EXPERT_FEED_FORWARD_KEY),
+        QWEN3MOE(
+                "qwen3moe",
+                "qwen2",
+                null,
+                3,
+                FeedForward.ROUTED,
+                Trait.HEAD_NORMS,
+                Trait.HEAD_SIZE_KEYS,
+                Trait.EXPERT_FEED_FORWARD_KEY),
         GEMMA2("gemma2", null, Trait.POST_NORMS, Trait.HEAD_SIZE_KEYS),
-        GEMMA3("gemma3", null, Trait.POST_NORMS, Trait.HEAD_NORMS, Trait.HEAD_SIZE_KEYS),
+        GEMMA3("gemma3", null, null, 7, FeedForward.DENSE, Trait.POST_NORMS, Trait.HEAD_NORMS, Trait.HEAD_SIZE_KEYS),
         PHI3("phi3", null, Trait.FUSED),
         GPT_OSS(
                 "gpt-oss",
                 "gpt-4o",
+                null,
+                3,
+                FeedForward.ROUTED,
                 Trait.QUERY_KEY_VALUE_BIAS,
                 Trait.OUTPUT_BIAS,
                 Trait.SINKS,
@@ -78,7 +104,7 @@ public record Recipe(
                 Trait.NORM_BEHIND_ATTENTION,
                 Trait.HEAD_SIZE_KEYS,
                 Trait.EXPERT_FEED_FORWARD_KEY),
-        OLMOE("olmoe", "olmo", Trait.WIDE_NORMS),
+        OLMOE("olmoe", "olmo", null, 3, FeedForward.ROUTED, Trait.WIDE_NORMS),
         GRANITE("granite", "refact"),
         STARCODER2(
                 "starcoder2",
@@ -88,38 +114,65 @@ public record Recipe(
                 Trait.LAYER_NORM,
                 Trait.UNGATED),
         STABLELM("stablelm", "stablelm2", Trait.QUERY_KEY_VALUE_BIAS, Trait.LAYER_NORM),
-        QWEN35("qwen35", "qwen2"),
-        QWEN35MOE("qwen35moe", "qwen2"),
-        QWEN3NEXT("qwen3next", "qwen2"),
-        QWEN4EXP("qwen4exp", "qwen2"),
-        QWEN2VL("qwen2vl", "qwen2"),
-        QWEN3VL("qwen3vl", "qwen2"),
-        QWEN3VLMOE("qwen3vlmoe", "qwen2"),
-        GEMMA("gemma", null),
-        GEMMA3N("gemma3n", null),
-        GEMMA4("gemma4", null),
-        DEEPSEEK2("deepseek2", "deepseek-v3"),
-        DEEPSEEK4("deepseek4", "deepseek-v3"),
-        GLM4MOE("glm4moe", "glm4"),
-        MINIMAX_M2("minimax-m2", "gpt-4o"),
-        MISTRAL3("mistral3", "tekken"),
-        LFM2("lfm2", "llama-bpe"),
-        LFM2MOE("lfm2moe", "llama-bpe"),
-        NEMOTRON_H("nemotron_h", "tekken"),
-        NEMOTRON_H_MOE("nemotron_h_moe", "tekken"),
-        OLMO2("olmo2", "dbrx"),
-        GRANITEMOE("granitemoe", "refact"),
-        LLAMA4("llama4", "gpt-4o");
+        QWEN35("qwen35", "qwen2", QwenBlueprints::qwen35, 4, FeedForward.DENSE),
+        QWEN35MOE("qwen35moe", "qwen2", QwenBlueprints::qwen35, 4, FeedForward.SHARED),
+        QWEN3NEXT("qwen3next", "qwen2", QwenBlueprints::qwen3next, 4, FeedForward.SHARED),
+        QWEN4EXP("qwen4exp", "qwen2", QwenBlueprints::qwen4, 4, FeedForward.SHARED),
+        QWEN2VL("qwen2vl", "qwen2", QwenBlueprints::qwen2vl, 3, FeedForward.DENSE),
+        QWEN3VL("qwen3vl", "qwen2", QwenBlueprints::qwen3vl, 3, FeedForward.DENSE),
+        QWEN3VLMOE("qwen3vlmoe", "qwen2", QwenBlueprints::qwen3vl, 3, FeedForward.ROUTED),
+        GEMMA("gemma", null, TransformerBlueprints::plain, 3, FeedForward.DENSE),
+        GEMMA3N("gemma3n", null, GemmaBlueprints::gemma3n, 5, FeedForward.DENSE),
+        GEMMA4("gemma4", null, GemmaBlueprints::gemma4, 6, FeedForward.DENSE),
+        DEEPSEEK2("deepseek2", "deepseek-v3", DeepSeekBlueprints::deepseek2, 3, FeedForward.SHARED),
+        DEEPSEEK4("deepseek4", "deepseek-v3", DeepSeekBlueprints::deepseek4, 4, FeedForward.SHARED),
+        GLM4MOE("glm4moe", "glm4", TransformerBlueprints::glm4moe, 3, FeedForward.SHARED),
+        MINIMAX_M2("minimax-m2", "gpt-4o", TransformerBlueprints::minimax, 3, FeedForward.ROUTED),
+        MISTRAL3("mistral3", "tekken", TransformerBlueprints::mistral3, 3, FeedForward.DENSE),
+        LFM2("lfm2", "llama-bpe", HybridBlueprints::lfm2, 3, FeedForward.DENSE),
+        LFM2MOE("lfm2moe", "llama-bpe", HybridBlueprints::lfm2, 3, FeedForward.ROUTED),
+        NEMOTRON_H("nemotron_h", "tekken", HybridBlueprints::nemotron, 7, FeedForward.DENSE),
+        NEMOTRON_H_MOE("nemotron_h_moe", "tekken", HybridBlueprints::nemotron, 7, FeedForward.SHARED),
+        OLMO2("olmo2", "dbrx", TransformerBlueprints::olmo2, 3, FeedForward.DENSE),
+        GRANITEMOE("granitemoe", "refact", TransformerBlueprints::plain, 3, FeedForward.ROUTED),
+        LLAMA4("llama4", "gpt-4o", TransformerBlueprints::llama4, 4, FeedForward.SHARED),
+        MUSE_GLIMMER("muse-glimmer", "llama4", TransformerBlueprints::museGlimmer, 4, FeedForward.DENSE),
+        GRANITEHYBRID("granitehybrid", "dbrx", HybridBlueprints::granite, 4, FeedForward.SHARED),
+        GLM5_NEXT("glm5-next", "glm4", DeepSeekBlueprints::glm5Next, 6, FeedForward.SHARED),
+        GLM_DSA("glm-dsa", "glm4", DeepSeekBlueprints::glmDsa, 4, FeedForward.SHARED),
+        DEEPSEEK32("deepseek32", "deepseek-v3", DeepSeekBlueprints::deepseek32, 3, FeedForward.SHARED),
+        MISTRAL4("mistral4", "tekken", DeepSeekBlueprints::mistral4, 3, FeedForward.SHARED);
 
         private final String architecture;
         private final @Nullable String words;
         private final Set<Trait> traits;
+        private final @Nullable Consumer<Blueprint> blueprint;
+        private final int tinyLayers;
+        private final FeedForward feedForward;
 
-        /** @param words the BPE pre-tokenizer's name, or null for SentencePiece */
-        Family(String architecture, @Nullable String words, Trait... traits) {
+        /**
+         * @param words the BPE pre-tokenizer's name, or null for SentencePiece
+         * @param blueprint adds the family's tensors and keys
+         * @param tinyLayers enough to have one of each kind
+         */
+        Family(
+                String architecture,
+                @Nullable String words,
+                @Nullable Consumer<Blueprint> blueprint,
+                int tinyLayers,
+                FeedForward feedForward,
+                Trait... traits) {
             this.architecture = architecture;
             this.words = words;
+            this.blueprint = blueprint;
+            this.tinyLayers = tinyLayers;
+            this.feedForward = feedForward;
             this.traits = traits.length == 0 ? EnumSet.noneOf(Trait.class) : EnumSet.copyOf(List.of(traits));
+        }
+
+        /** A dense family that its traits describe. */
+        Family(String architecture, @Nullable String words, Trait... traits) {
+            this(architecture, words, null, 3, FeedForward.DENSE, traits);
         }
 
         /** As {@code general.architecture} has it. */
@@ -207,6 +260,7 @@ public record Recipe(
             dense("lfm2-1.2b", Family.LFM2, 16, 2048, 32, 8, 64, 8192, 65_536, 128_000, 1e6f, true),
             dense("nemotron_h-1b", Family.NEMOTRON_H, 28, 2048, 16, 4, 128, 8192, 65_536, 131_072, 10_000, false),
             dense("olmo2-1b", Family.OLMO2, 16, 2048, 16, 16, 128, 8192, 100_352, 4096, 5e5f, false),
+            dense("muse-glimmer-30b", Family.MUSE_GLIMMER, 52, 6656, 32, 2, 128, 19_968, 202_048, 131_072, 5e5f, false),
             mixture("qwen35moe-1b", Family.QWEN35MOE, 8, 8, 2, 256, 512, 64, 4, 512),
             mixture("qwen3next-1b", Family.QWEN3NEXT, 8, 8, 2, 256, 512, 64, 4, 512),
             mixture("qwen4exp-1b", Family.QWEN4EXP, 8, 8, 2, 256, 512, 64, 4, 512),
@@ -219,7 +273,10 @@ public record Recipe(
             mixture("lfm2moe-1b", Family.LFM2MOE, 10, 16, 4, 64, 1024, 32, 4, 0),
             mixture("nemotron_h_moe-1b", Family.NEMOTRON_H_MOE, 21, 16, 2, 128, 768, 64, 4, 1536),
             mixture("granitemoe-1b", Family.GRANITEMOE, 24, 16, 8, 64, 512, 32, 8, 0),
-            mixture("llama4-1b", Family.LLAMA4, 8, 10, 2, 128, 2048, 16, 1, 2048));
+            mixture("llama4-1b", Family.LLAMA4, 8, 10, 2, 128, 2048, 16, 1, 2048),
+            mixture("granitehybrid-1b", Family.GRANITEHYBRID, 10, 8, 4, 128, 512, 64, 6, 512),
+            mixture("glm5-next-1b", Family.GLM5_NEXT, 8, 16, 1, 128, 512, 64, 4, 512),
+            mixture("glm-dsa-1b", Family.GLM_DSA, 8, 16, 1, 128, 512, 64, 4, 512));
 
     /** Returns the recipes named after models, then a tiny one of each family. */
     public static List<Recipe> all() {
@@ -306,30 +363,24 @@ public record Recipe(
                         new Recipe("mixtral-tiny", family, 3, 256, 4, 2, 64, 256, 512, 2048, 1e6f, 4, 2, 0, false));
             case GEMMA4 -> Stream.of(tiny(name, family, 0, 0), tiny("gemma4-moe-tiny", family, 4, 0));
             case QWEN2MOE -> Stream.of(tiny(name, family, 4, 512));
-            case QWEN35MOE, QWEN3NEXT, QWEN4EXP, DEEPSEEK2, DEEPSEEK4, GLM4MOE, NEMOTRON_H_MOE, LLAMA4 ->
-                Stream.of(tiny(name, family, 4, 256));
-            case QWEN3MOE, GPT_OSS, OLMOE, QWEN3VLMOE, MINIMAX_M2, LFM2MOE, GRANITEMOE ->
-                Stream.of(tiny(name, family, 4, 0));
-            default -> Stream.of(tiny(name, family, 0, 0));
+            default ->
+                Stream.of(tiny(
+                        name,
+                        family,
+                        family.feedForward == FeedForward.DENSE ? 0 : 4,
+                        family.feedForward == FeedForward.SHARED ? 256 : 0));
         };
     }
 
-    /** Rows of 256, so that every type fits, and enough layers to have one of each kind. */
+    /** Rows of 256, so that every type fits. */
     private static Recipe tiny(String name, Family family, int experts, int shared) {
-        int layers = switch (family) {
-            case GEMMA3, NEMOTRON_H, NEMOTRON_H_MOE -> 7;
-            case GEMMA4 -> 6;
-            case GEMMA3N -> 5;
-            case QWEN35, QWEN35MOE, QWEN3NEXT, QWEN4EXP, DEEPSEEK4, LLAMA4 -> 4;
-            default -> 3;
-        };
         boolean tied = family.architecture.startsWith("gemma");
         int headSize =
                 family == Family.DEEPSEEK4 ? 128 : 64; // llama.cpp fails where the indexer has heads of the same size.
         return new Recipe(
                 name,
                 family,
-                layers,
+                family.tinyLayers,
                 256,
                 4,
                 2,
@@ -346,29 +397,11 @@ public record Recipe(
 
     /** Null for the families that their traits describe. */
     private @Nullable Blueprint blueprint() {
-        var b = new Blueprint(this);
-        switch (family) {
-            case QWEN35, QWEN35MOE -> QwenBlueprints.qwen35(b);
-            case QWEN3NEXT -> QwenBlueprints.qwen3next(b);
-            case QWEN4EXP -> QwenBlueprints.qwen4(b);
-            case QWEN2VL -> QwenBlueprints.qwen2vl(b);
-            case QWEN3VL, QWEN3VLMOE -> QwenBlueprints.qwen3vl(b);
-            case GEMMA, GRANITEMOE -> TransformerBlueprints.plain(b);
-            case GEMMA3N -> GemmaBlueprints.gemma3n(b);
-            case GEMMA4 -> GemmaBlueprints.gemma4(b);
-            case DEEPSEEK2 -> DeepSeekBlueprints.deepseek2(b);
-            case DEEPSEEK4 -> DeepSeekBlueprints.deepseek4(b);
-            case GLM4MOE -> TransformerBlueprints.glm4moe(b);
-            case MINIMAX_M2 -> TransformerBlueprints.minimax(b);
-            case MISTRAL3 -> TransformerBlueprints.mistral3(b);
-            case LFM2, LFM2MOE -> HybridBlueprints.lfm2(b);
-            case NEMOTRON_H, NEMOTRON_H_MOE -> HybridBlueprints.nemotron(b);
-            case OLMO2 -> TransformerBlueprints.olmo2(b);
-            case LLAMA4 -> TransformerBlueprints.llama4(b);
-            default -> {
-                return null;
-            }
+        if (family.blueprint == null) {
+            return null;
         }
+        var b = new Blueprint(this);
+        family.blueprint.accept(b);
         return b;
     }
 
@@ -417,7 +450,7 @@ public record Recipe(
                 real(keys, "rope.scaling.factor", 32);
                 number(keys, "rope.scaling.original_context_length", 4096);
             }
-            case GRANITE, GRANITEMOE -> {
+            case GRANITE, GRANITEMOE, GRANITEHYBRID -> {
                 real(keys, "logit_scale", 8);
                 real(keys, "residual_scale", 0.22f);
                 real(keys, "embedding_scale", 12);

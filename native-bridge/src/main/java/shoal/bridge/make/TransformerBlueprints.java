@@ -61,4 +61,16 @@ final class TransformerBlueprints {
         plain(b);
         b.number("interleave_moe_layer_step", 1);
     }
+
+    static void museGlimmer(Blueprint b) {
+        plain(b);
+        b.number("attention.sliding_window", b.span());
+        b.real("logit_scale", 0.2f);
+        b.real("final_logit_softcapping", 20);
+        b.eachLayer(_ -> {
+            b.norms("post_attention_norm", "post_ffw_norm");
+            b.headNorms();
+            b.weight("attn_gate", b.hidden, b.queryWidth());
+        });
+    }
 }

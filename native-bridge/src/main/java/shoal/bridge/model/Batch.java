@@ -10,8 +10,8 @@ import shoal.bridge.kernel.SequenceMemory;
  * Tokens of one or more sequences that a stage runs together, slice after slice.
  *
  * @param pictures for a first stage, a {@link PictureRow} for each token; null for plain text
- * @param finalStates where a stage with a draft block, or that block, writes hidden + 1 values for each token: its normed final state,
- *     then its id; null if they are not wanted
+ * @param finalStates where a stage with a draft block, or that block, writes a row of that block for each token: its normed final state,
+ *     its id, and {@linkplain ModelLayout#draftReadsModel perhaps more}; null if they are not wanted
  */
 public record Batch(
         List<Slice> slices,

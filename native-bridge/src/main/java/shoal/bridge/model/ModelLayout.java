@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
@@ -100,6 +102,14 @@ public record ModelLayout(
                 type);
     }
 
+    /**
+     * Whether the draft block's rows hold keys and values of the model, behind the state and the id. It then attends to these, and
+     * makes none of its own.
+     */
+    public boolean draftReadsModel() {
+        return hasDraftBlock && rowWidth(config.layers()) > config.hidden() + 1;
+    }
+
     public LayerRange draftRange() {
         return new LayerRange(config.layers(), config.layers());
     }
@@ -138,8 +148,27 @@ public record ModelLayout(
 
         /** Adds the draft block, if the file names one. */
         public Builder draftBlock(MetadataKeys keys) {
-            draft = keys.bounded("nextn_predict_layers", 0, 0, LayerRange.MAX_LAYERS) > 0 && !keys.has("pooling_type");
-            return draft ? idsUpTo(config.layers()) : this;
+            boolean named = keys.bounded("nextn_predict_layers", 0, 0, LayerRange.MAX_LAYERS) > 0;
+            return named && !keys.has("pooling_type") ? draftBlock() : this;
+        }
+
+        /** Adds a draft block. Its rows begin with one state and the token's id, however many streams the model has. */
+        public Builder draftBlock() {
+            draft = true;
+            int streams = Objects.requireNonNull(carried.get(RESIDUAL)).width();
+            if (streams != config.hidden()) {
+                carry(new Carried(RESIDUAL, streams, 0, config.layers() - 1, false));
+                carry(new Carried("state", config.hidden(), config.layers(), config.layers(), false));
+            }
+            return idsUpTo(config.layers());
+        }
+
+        /** The latest layer that keeps a part of this name. */
+        public OptionalInt lastKeeping(String name) {
+            return kept.stream()
+                    .filter(each -> each.name().equals(name))
+                    .mapToInt(each -> each.part().layer())
+                    .max();
         }
 
         /** The number of layers, with the draft block. */

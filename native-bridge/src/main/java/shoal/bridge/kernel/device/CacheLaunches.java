@@ -42,6 +42,7 @@ final class CacheLaunches {
                         .ints(op.heads(), op.keyHeads(), op.keySize(), op.valueSize())
                         .flag(op.grouped())
                         .flag(op.deltaRule())
+                        .flag(op.decaysOfHead() > 1)
                         .each(batch.slices() * op.out().width());
             case CacheOp.StoreRows(int part, Slot values) ->
                 rows("store_rows", part, batch).read(values).each(tokens * values.width());

@@ -17,6 +17,9 @@ import shoal.bridge.library.NativeLibrary;
 
 /** Calls the element-wise, recurrent and latent kernels of shoal.h, in pieces so short that the garbage collector can wait for them. */
 final class HybridSymbols {
+    /** As in recurrence.h. */
+    private static final int DECAY_BY_ROW = 2;
+
     private static final int CALL_ELEMENTS = 1 << 20;
     private static final int CALL_TOKENS = 512;
     private static final int CALL_ROWS = 2_048;
@@ -83,7 +86,7 @@ final class HybridSymbols {
     void recur(RecurrenceBlock block, MemorySegment scratch) {
         CacheOp.Recurrence op = block.op();
         int end = block.firstRow() + block.rows();
-        int deltaRule = op.deltaRule() ? 1 : 0;
+        int deltaRule = op.decaysOfHead() > 1 ? DECAY_BY_ROW : op.deltaRule() ? 1 : 0;
         for (int row = block.firstRow(); row < end; row += CALL_TOKENS) {
             int key = block.keyAt(row);
             int head = block.headAt(row);
@@ -99,7 +102,7 @@ final class HybridSymbols {
                         slice(block.queries(), key),
                         slice(block.keys(), key),
                         slice(block.values(), head * op.valueSize()),
-                        slice(block.decays(), head),
+                        slice(block.decays(), head * op.decaysOfHead()),
                         slice(block.strengths(), head),
                         block.state(),
                         slice(block.out(), head * op.valueSize()),

@@ -2,6 +2,7 @@ package shoal.bridge.kernel.ggml;
 
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,6 +12,9 @@ import java.util.function.IntFunction;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.OpUse;
+import shoal.bridge.kernel.RowOp;
+import shoal.bridge.kernel.Slot;
 import shoal.codec.gguf.GgmlType;
 
 /**
@@ -109,6 +113,10 @@ final class SparseLowering {
     void lower(CacheOp.SelectBlocks op) {
         CachePart part = cache.part(op.part());
         int blocks = graph.shape.longest() / part.ratio();
+        boolean travels = graph.buffers.program.body().stream()
+                .anyMatch(other ->
+                        other instanceof RowOp.Gather && OpUse.of(other).reads().contains(op.out()));
+        List<Tensor> numbered = new ArrayList<>();
         for (Pass.Range run : graph.shape.runs()) {
             Tensor products = tensors.apply(
                     Fn.RELU,
@@ -132,7 +140,52 @@ final class SparseLowering {
             selections.put(
                     List.of(op.out(), run),
                     tensors.apply(Fn.SET_ROWS, none, tensors.linear(tensors.rows(none, best), 1, -HIDDEN), best));
+            if (travels) {
+                Tensor all = tensors.apply(Fn.ADD, none, tensors.reshape(ties, 1, blocks));
+                numbered.add(
+                        padded(tensors.reshape(tensors.rows(all, best), best.size(0), run.count()), op.out(), run));
+            }
         }
+        if (travels) {
+            graph.write(op.out(), tensors.concat(numbered, 1));
+        }
+    }
+
+    private Tensor padded(Tensor rows, Slot like, Pass.Range run) {
+        long missing = like.width() - rows.size(0);
+        return missing == 0
+                ? rows
+                : tensors.concat(
+                        List.of(
+                                rows,
+                                numbers(
+                                        List.of("zeros", missing),
+                                        run,
+                                        Tensors.shape(missing, run.count()),
+                                        (_, _) -> 0)),
+                        0);
+    }
+
+    /** As {@link #selections}, for a choice that an earlier stage has made. */
+    private Tensor arrived(Slot choice, Pass.Range run, int ratio) {
+        HostRows rows = graph.host(choice);
+        int blocks = graph.shape.longest() / ratio;
+        return graph.inputs.add(
+                List.of(choice, run), GgmlType.F32, Tensors.shape(1, blocks, run.count()), (pass, to) -> {
+                    float[] chosen = new float[choice.width()];
+                    to.fill((byte) 0);
+                    for (int t = 0; t < run.count(); t++) {
+                        Pass.Token token = pass.tokens().get(run.first() + t);
+                        int finished = (token.position() + 1) / ratio;
+                        rows.copy(pass.batch(), token.row(), 0, MemorySegment.ofArray(chosen));
+                        for (int i = 0; i < Math.min(finished, chosen.length); i++) {
+                            to.setAtIndex(
+                                    ValueLayout.JAVA_FLOAT,
+                                    (long) t * blocks + Math.clamp((int) chosen[i], 0, finished - 1),
+                                    -HIDDEN);
+                        }
+                    }
+                });
     }
 
     void lower(CacheOp.AttendRows op, CacheOp.Blocks blocks) {
@@ -150,7 +203,9 @@ final class SparseLowering {
                                 : own && i % count < end ? 0 : 2 * HIDDEN;
                     });
             if (blocks.selected() != null) {
-                Tensor selected = Objects.requireNonNull(selections.get(List.of(blocks.selected(), run)));
+                Tensor selected = graph.isOnHost(blocks.selected())
+                        ? arrived(blocks.selected(), run, ratio)
+                        : Objects.requireNonNull(selections.get(List.of(blocks.selected(), run)));
                 mask = tensors.apply(
                         Fn.ADD, tensors.reshape(mask, own ? ratio : 1, selected.size(1), run.count()), selected);
             }

@@ -126,7 +126,7 @@ final class StateLowering {
                 keyHeads(op, run, op.queries()),
                 keyHeads(op, run, op.keys()),
                 of(run, graph.read(op.values()), op.valueSize()),
-                of(run, graph.read(op.decays()).operand(Fn.EXP, 0), 1),
+                of(run, graph.read(op.decays()).operand(Fn.EXP, 0), op.decaysOfHead()),
                 of(run, graph.read(op.strengths()), 1),
                 state,
                 1);

@@ -86,6 +86,14 @@ final class HostInterpreter {
         MemorySegment.copy(slots.read(slot), 0, to, FLOAT, 0, rows * slot.width());
     }
 
+    /** Puts the slot's rows at these places among others. */
+    void give(Slot slot, int[] places, MemorySegment to) {
+        int width = slot.width();
+        for (int i = 0; i < places.length; i++) {
+            MemorySegment.copy(slots.read(slot), i * width, to, FLOAT, (long) Float.BYTES * width * places[i], width);
+        }
+    }
+
     /** Drops all but these rows of the batch and of some slots. Returns the batch in which all rows are wanted. */
     StageBatch narrow(List<Slot> live, StageBatch batch, BatchRows rows) {
         int[] wanted = batch.logitRows();

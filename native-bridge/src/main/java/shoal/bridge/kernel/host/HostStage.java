@@ -32,6 +32,8 @@ final class HostStage implements CompiledStage {
     /** Operations from this one on write no cache, so they run only for the tokens whose logits are wanted. */
     private final int firstReadOnly;
 
+    private final int afterFinalStates;
+
     /** Null unless other machines help with this stage. */
     private volatile @Nullable GroupLeader leader;
 
@@ -42,6 +44,7 @@ final class HostStage implements CompiledStage {
         needsWholeTexts = program.needsWholeTexts();
         singleExperts = new SingleExperts(program.body(), operations);
         cut = new ProgramCut(program);
+        afterFinalStates = cut.afterFinalStates();
         firstReadOnly = program.givesLogits() && !needsWholeTexts
                 ? cut.afterLastCacheWrite()
                 : program.body().size();
@@ -59,7 +62,8 @@ final class HostStage implements CompiledStage {
         leader = next;
     }
 
-    @Nullable GroupLeader leader() {
+    @Nullable
+    GroupLeader leader() {
         return leader;
     }
 
@@ -104,10 +108,9 @@ final class HostStage implements CompiledStage {
     void runAlone(StageBatch batch) {
         BatchRows rows = interpreter.start(batch);
         try {
-            if (firstReadOnly < program.body().size()
-                    && batch.finalStates() == null
-                    && rows.count() > Math.max(1, batch.logitRows().length)) {
-                runWithFewerRows(batch, rows);
+            int narrowsAt = batch.finalStates() == null ? firstReadOnly : Math.max(firstReadOnly, afterFinalStates);
+            if (narrowsAt < program.body().size() && rows.count() > Math.max(1, batch.logitRows().length)) {
+                runWithFewerRows(batch, rows, narrowsAt);
             } else {
                 interpreter.compute(program.body(), rows.count(), batch, rows);
                 finish(batch, rows);
@@ -117,15 +120,18 @@ final class HostStage implements CompiledStage {
         }
     }
 
-    private void runWithFewerRows(StageBatch batch, BatchRows rows) {
-        int at = firstReadOnly;
+    private void runWithFewerRows(StageBatch batch, BatchRows rows, int at) {
         interpreter.compute(program.body().subList(0, at), rows.count(), batch, rows);
+        giveFinalStates(batch, rows);
         int[] wanted = batch.logitRows();
         if (wanted.length == 0) {
             return;
         }
         StageBatch narrowed = interpreter.narrow(cut.liveAt(at), batch, rows);
         interpreter.compute(program.body().subList(at, program.body().size()), wanted.length, batch, rows);
+        if (batch.finalStates() instanceof MemorySegment states) {
+            interpreter.give(Objects.requireNonNull(program.finalStates()), wanted, states);
+        }
         finish(narrowed, rows);
     }
 
@@ -241,11 +247,14 @@ final class HostStage implements CompiledStage {
                         sequence instanceof HostSequence host && host.shape().equals(program.cache()));
     }
 
-    private void finish(StageBatch batch, BatchRows tokens) {
-        MemorySegment finalStates = batch.finalStates();
-        if (finalStates != null) {
-            interpreter.give(Objects.requireNonNull(program.finalStates()), tokens.count(), finalStates);
+    private void giveFinalStates(StageBatch batch, BatchRows tokens) {
+        if (batch.finalStates() instanceof MemorySegment states) {
+            interpreter.give(Objects.requireNonNull(program.finalStates()), tokens.count(), states);
         }
+    }
+
+    private void finish(StageBatch batch, BatchRows tokens) {
+        giveFinalStates(batch, tokens);
         int rows = batch.tokenCount();
         if (program.givesLogits()) {
             rows = batch.logitRows().length;

@@ -93,16 +93,19 @@ final class PlainLoops {
         for (int row = block.firstRow(); row < block.firstRow() + block.rows(); row++) {
             int key = block.keyAt(row);
             int head = block.headAt(row);
-            float decay = block.decays()[head];
+            boolean byRow = block.op().decaysOfHead() > 1;
+            int decays = head * block.op().decaysOfHead();
             Arrays.fill(sum, 0f);
             for (int n = 0; block.op().deltaRule() && n < state.length; n++) {
-                addScaled(block.keys()[key + n], state[n], sum);
+                addScaled(block.keys()[key + n] * (byRow ? block.decays()[decays + n] : 1), state[n], sum);
             }
+            float common = byRow ? 1 : block.decays()[decays];
             for (int c = 0; c < size; c++) {
-                update[c] = block.strengths()[head] * (block.values()[head * size + c] - decay * sum[c]);
+                update[c] = block.strengths()[head] * (block.values()[head * size + c] - common * sum[c]);
             }
             Arrays.fill(sum, 0f);
             for (int n = 0; n < state.length; n++) {
+                float decay = block.decays()[decays + (byRow ? n : 0)];
                 step(state[n], decay, block.keys()[key + n], update, block.queries()[key + n], sum);
             }
             System.arraycopy(sum, 0, block.out(), head * size, size);

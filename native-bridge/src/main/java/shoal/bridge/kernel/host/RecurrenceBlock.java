@@ -26,7 +26,7 @@ public record RecurrenceBlock(
         return (row * op.keyHeads() + keyHead) * op.keySize();
     }
 
-    /** Where its decay and strength lie. Its value and result begin at this times the value size. */
+    /** Where its strength lies. Its decays, its value and its result begin at this times their sizes. */
     public int headAt(int row) {
         return row * op.heads() + head;
     }

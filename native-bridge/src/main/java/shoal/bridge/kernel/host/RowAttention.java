@@ -163,7 +163,10 @@ final class RowAttention {
             int finished = end / blocks.ratio();
             int each = blocks.part() == op.part() ? blocks.ratio() : 1;
             for (int i = 0; i < finished && (selected == null || i < selected.width()); i++) {
-                int block = selected == null ? i : (int) slots.read(selected)[row * selected.width() + i];
+                // A choice may have come from another machine.
+                int block = selected == null
+                        ? i
+                        : Math.clamp((int) slots.read(selected)[row * selected.width() + i], 0, finished - 1);
                 own.see(sequence, blocks.part(), block * each, (block + 1) * each);
             }
             first = blocks.part() == op.part() ? finished * each : first;

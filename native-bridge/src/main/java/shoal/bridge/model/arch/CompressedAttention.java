@@ -2,7 +2,6 @@ package shoal.bridge.model.arch;
 
 import static shoal.bridge.model.ModelLayout.Builder.ATTENTION;
 
-import java.util.Arrays;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
@@ -25,14 +24,7 @@ final class CompressedAttention {
     /** Values are rotated too, so a head's result is rotated back. */
     private record Rotation(RopeTable forth, RopeTable back) {
         Rotation(RopeTable table) {
-            this(
-                    Ropes.shortened(table, table.magnitude()),
-                    new RopeTable(
-                            Arrays.stream(table.frequencies())
-                                    .map(each -> -each)
-                                    .toArray(),
-                            1f,
-                            table.pairing()));
+            this(Ropes.shortened(table, table.magnitude()), Ropes.reversed(table));
         }
     }
 

@@ -1,6 +1,7 @@
 package shoal.bridge.model.arch;
 
 import java.util.List;
+import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.model.Architecture;
 
 /** The table of architectures. A new family needs its own file and one line here. */
@@ -30,7 +31,7 @@ final class Families {
             new GemmaArchitecture(),
             new Gemma3nArchitecture(),
             new Gemma4Architecture(),
-            new DeepSeek2Architecture(),
+            new DeepSeek2Architecture("deepseek2"),
             new DeepSeek4Architecture(),
             new Glm4MoeArchitecture(),
             new MinimaxM2Architecture(),
@@ -42,6 +43,12 @@ final class Families {
             new Olmo2Architecture(),
             new GraniteArchitecture("granitemoe"),
             new Llama4Architecture(),
+            new MuseGlimmerArchitecture(),
+            new GraniteArchitecture("granitehybrid"),
+            new Glm5NextArchitecture(),
+            new DeepSeek32Architecture("glm-dsa", RopeTable.Pairing.NEIGHBOURS),
+            new DeepSeek32Architecture("deepseek32", RopeTable.Pairing.HALVES),
+            new DeepSeek2Architecture("mistral4"),
             new BertArchitecture(),
             new NomicBertArchitecture(),
             new GemmaEmbeddingArchitecture());

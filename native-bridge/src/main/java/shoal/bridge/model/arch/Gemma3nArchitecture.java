@@ -34,7 +34,10 @@ final class Gemma3nArchitecture implements Architecture {
     @Override
     public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
         return PER_LAYER
-                .carry(GemmaAttention.layout(config, keys, Math.min(config.layers(), KV_OWNERS)))
+                .carry(
+                        GemmaAttention.keep(
+                                new ModelLayout.Builder(config), config, keys, Math.min(config.layers(), KV_OWNERS)),
+                        config)
                 .streams(STREAMS)
                 .build();
     }

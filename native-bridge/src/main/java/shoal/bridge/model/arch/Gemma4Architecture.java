@@ -12,6 +12,7 @@ import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.PictureRow;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.TensorPlaces;
 
 /** Gemma 4: dense, with experts beside a dense block (26B-A4B), or with an embedding for each layer (E2B, E4B). */
 final class Gemma4Architecture implements Architecture {
@@ -24,17 +25,37 @@ final class Gemma4Architecture implements Architecture {
 
     @Override
     public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
-        int shared = keys.bounded("attention.shared_kv_layers", 0, 0, config.layers());
+        var layout = new ModelLayout.Builder(config);
+        boolean drafts = TensorPlaces.hasDraftFile(keys.header());
+        if (drafts) {
+            layout.draftBlock();
+        }
+        GemmaAttention.keep(layout, config, keys, owners(config, keys));
+        if (drafts) {
+            new GemmaAssistant(layout.build(), keys, owners(config, keys)).keep(layout);
+        }
         return PerLayerEmbedding.read(keys)
-                .carry(GemmaAttention.layout(config, keys, config.layers() - shared))
+                .carry(layout, config)
                 .pictures(1)
                 .carry(new ModelLayout.Carried(AHEAD, 1, 0, config.layers() - 1, true))
                 .build();
     }
 
+    /** How many first layers have keys and values of their own. */
+    private static int owners(ModelConfig config, MetadataKeys keys) {
+        return config.layers() - keys.bounded("attention.shared_kv_layers", 0, 0, config.layers());
+    }
+
     @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
+        int owners = owners(config, stage.metadata);
+        GemmaAssistant assistant = stage.layout.hasDraftBlock() && stage.isLast()
+                ? new GemmaAssistant(stage.layout, stage.metadata, owners)
+                : null;
+        if (assistant != null && stage.isDraftBlock()) {
+            return assistant.program(stage, new GemmaAttention(stage, contextLength, null));
+        }
         stage.embed((float) Math.sqrt(config.hidden()));
         var perLayer = PerLayerEmbedding.read(stage.metadata);
         perLayer.embed(stage, stage.x);
@@ -42,6 +63,9 @@ final class Gemma4Architecture implements Architecture {
         for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             attention.attend(layer);
+            if (assistant != null && layer.index() == Math.max(range.first(), owners - 1)) {
+                assistant.takeKeysAndValues(stage, attention);
+            }
             layer.addDelta();
             layer.norm("ffn_norm");
             layer.gated(Op.Gating.GELU);

@@ -21,8 +21,8 @@ import shoal.codec.base.MalformedException;
  * those travel with each token, and the later stage stores them again.
  */
 final class GemmaAttention {
-    private static final String KEYS = "keys of layer ";
-    private static final String VALUES = "values of layer ";
+    static final String KEYS = "keys of layer ";
+    static final String VALUES = "values of layer ";
 
     private final RopeTable rope;
     private final RopeTable nearRope;
@@ -47,15 +47,19 @@ final class GemmaAttention {
         }
     }
 
+    RopeTable rope(boolean windowed) {
+        return windowed ? nearRope : rope;
+    }
+
     private static int nearHeadSize(ModelConfig config, MetadataKeys keys) {
         return keys.bounded("attention.key_length_swa", config.headSize(), 2, 65_536);
     }
 
     /** @param owners how many first layers have keys and values of their own */
-    static ModelLayout.Builder layout(ModelConfig config, MetadataKeys keys, int owners) {
-        var layout = new ModelLayout.Builder(config);
+    static ModelLayout.Builder keep(ModelLayout.Builder layout, ModelConfig config, MetadataKeys keys, int owners) {
+        boolean drafts = layout.blocks() > config.layers();
         IntPredicate near = layer -> LayerKinds.hasWindow(keys, layer, 5);
-        if (owners < config.layers() && (owners < 2 || !near.test(owners - 2) || near.test(owners - 1))) {
+        if ((drafts || owners < config.layers()) && (owners < 2 || !near.test(owners - 2) || near.test(owners - 1))) {
             throw new MalformedException(keys.name("attention.shared_kv_layers")
                     + " must begin after a layer with a window and one without; this variant is not supported");
         }
@@ -73,10 +77,11 @@ final class GemmaAttention {
                             .boxed()
                             .toList();
             layout.keep(new ModelLayout.Kept(ATTENTION, part, readers));
-            if (!readers.isEmpty()) {
+            if (!readers.isEmpty() || (drafts && layer >= owners - 2)) {
+                int last = drafts ? config.layers() : readers.getLast();
                 for (String name : List.of(KEYS, VALUES)) {
-                    layout.carry(new ModelLayout.Carried(
-                            name + layer, part.heads() * part.size(), layer + 1, readers.getLast(), false));
+                    layout.carry(
+                            new ModelLayout.Carried(name + layer, part.heads() * part.size(), layer + 1, last, false));
                 }
             }
         }
@@ -86,7 +91,7 @@ final class GemmaAttention {
     /** delta = norm(attention over the layer's input). */
     void attend(Layer layer) {
         CachePart part = layer.useOwnHeads();
-        RopeTable table = part.window() > 0 ? nearRope : rope;
+        RopeTable table = rope(part.window() > 0);
         boolean owns = part.layer() == layer.index();
         if (layer.has("attn_qkv") || (owns && layer.has("attn_v"))) {
             layer.project();
@@ -115,8 +120,8 @@ final class GemmaAttention {
         layer.normRuns(layer.values(), part.size());
         layer.rope(table);
         layer.store();
-        List<Integer> readers = layer.stage.kept.get(layer.part(ATTENTION)).readers();
-        if (!readers.isEmpty() && readers.getLast() > layer.stage.range.last()) {
+        if (layer.stage.layout.carriedInto(layer.stage.range.last() + 1).stream()
+                .anyMatch(each -> each.name().equals(KEYS + layer.index()))) {
             layer.join(KEYS + layer.index(), layer.keys());
             layer.join(VALUES + layer.index(), layer.values());
         }

@@ -3,16 +3,20 @@ package shoal.bridge.model.arch;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
 
-/** Granite 3, dense or with experts: embedding, residual branches, scores and logits have factors of their own. */
+/**
+ * Granite 3 and 4, dense or with experts: embedding, residual branches, scores and logits have factors of their own. The hybrids have
+ * Mamba-2 in most layers, and no rope.
+ */
 record GraniteArchitecture(String name) implements Convertible {
     private static final CheckpointFamily MIXTURE = new CheckpointFamily(
             "Granite 3 MoE",
@@ -54,22 +58,44 @@ record GraniteArchitecture(String name) implements Convertible {
     }
 
     @Override
+    public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
+        var layout = new ModelLayout.Builder(config);
+        for (int layer = 0; layer < config.layers(); layer++) {
+            if (isMamba(config, keys, layer)) {
+                RecurrentBlock.read(keys).keep(layout, layer);
+            } else {
+                int heads = LayerKinds.kvHeads(config, keys, layer);
+                layout.keep(ModelLayout.Builder.ATTENTION, CachePart.keysAndValues(layer, heads, config.headSize(), 0));
+            }
+        }
+        return layout.build();
+    }
+
+    private static boolean isMamba(ModelConfig config, MetadataKeys keys, int layer) {
+        return LayerKinds.kvHeads(config, keys, layer) == 0;
+    }
+
+    @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.NEIGHBOURS);
         MetadataKeys keys = MetadataKeys.of(weights.header());
-        if (!weights.header().booleanValue(keys.name("rope.scaling.finetuned"), true)) {
-            throw new MalformedException(keys.name("rope.scaling.finetuned")
-                    + " is false: Granite models that do not turn positions are not supported");
-        }
+        boolean turnsPositions = keys.flag("rope.scaling.finetuned", true);
         float residual = keys.positiveUnlessZero("residual_scale", 1f);
         Op.Scores scores = Op.Scores.scaled(keys.positiveUnlessZero("attention.scale", StageBlocks.usualScale(config)));
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed(keys.positiveUnlessZero("embedding_scale", 1f));
         for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
-            layer.project();
-            layer.rope(rope);
-            layer.attend(scores);
+            if (isMamba(config, keys, layer.index())) {
+                RecurrentBlock.read(keys).mamba(layer);
+            } else {
+                layer.useOwnHeads();
+                layer.project();
+                if (turnsPositions) {
+                    layer.rope(rope);
+                }
+                layer.attend(scores);
+            }
             layer.scaleDelta(residual);
             layer.addDelta();
             layer.norm("ffn_norm");

@@ -19,8 +19,8 @@ record PerLayerEmbedding(int size) {
         return new PerLayerEmbedding(keys.bounded("embedding_length_per_layer_input", 0, 0, 65_536));
     }
 
-    ModelLayout.Builder carry(ModelLayout.Builder layout) {
-        for (int layer = 0; size > 0 && layer < layout.blocks(); layer++) {
+    ModelLayout.Builder carry(ModelLayout.Builder layout, ModelConfig config) {
+        for (int layer = 0; size > 0 && layer < config.layers(); layer++) {
             layout.carry(new ModelLayout.Carried(NAME + layer, size, 0, layer, false));
         }
         return layout;

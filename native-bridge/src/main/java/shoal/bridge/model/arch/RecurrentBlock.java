@@ -96,10 +96,13 @@ record RecurrentBlock(int keySize, int groups, int heads, int inner, int taps) {
         return layer.gather(purpose, groups, Scope.ofHeads(in, groups, first, width));
     }
 
-    /** The L2 norm of each head, written as an RMS norm. */
     private Slot withLength(Layer layer, Slot values, double length) {
-        layer.add(new Op.RmsNormRuns(
-                values, Scope.filled(keySize, length / Math.sqrt(keySize)), layer.config.normEpsilon() / keySize));
+        return withLength(layer, values, keySize, length, layer.config.normEpsilon());
+    }
+
+    /** The L2 norm of each head, written as an RMS norm. */
+    static Slot withLength(Layer layer, Slot values, int size, double length, float epsilon) {
+        layer.add(new Op.RmsNormRuns(values, Scope.filled(size, length / Math.sqrt(size)), epsilon / size));
         return values;
     }
 

@@ -1,5 +1,6 @@
 package shoal.bridge.model.arch;
 
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.model.MetadataKeys;
@@ -64,6 +65,12 @@ final class Ropes {
         return "yarn".equals(keys.text("rope.scaling.type"))
                 ? 1 + slope * StrictMath.log(keys.positiveUnlessZero("rope.scaling.factor", 1f))
                 : 1;
+    }
+
+    /** The table that undoes another one's rotation. */
+    static RopeTable reversed(RopeTable table) {
+        return new RopeTable(
+                Arrays.stream(table.frequencies()).map(each -> -each).toArray(), 1f, table.pairing());
     }
 
     static RopeTable shortened(RopeTable table, double divisor) {

@@ -99,7 +99,7 @@ final class StageBlocks extends Scope {
         return range.first() == config.layers();
     }
 
-    private boolean isLast() {
+    boolean isLast() {
         return range.last() >= config.layers() - 1;
     }
 
@@ -174,7 +174,7 @@ final class StageBlocks extends Scope {
         return isDraftBlock() && has(ofDraft(own)) ? ofDraft(own) : shared;
     }
 
-    private PreparedWeights tokenMatrix(String name) {
+    PreparedWeights tokenMatrix(String name) {
         return weights.matrix(name + ".weight", config.vocabulary(), config.hidden());
     }
 
@@ -235,19 +235,31 @@ final class StageBlocks extends Scope {
             output = new PooledHead(program, weights, pooling).append(finalState.apply(this, x));
         } else if (isLast()) {
             if (layout.hasDraftBlock()) {
-                program.finalStates(join("final states", finalState.apply(this, x), ids()));
+                passToDraft(finalState.apply(this, x));
             }
-            var head = new Scope(this, "", true);
-            Slot picked = slot("picked", x.width());
-            head.add(new Op.SelectRows(x, picked));
-            Slot state = finalState.apply(head, picked);
-            output = slot("logits", config.vocabulary());
-            head.add(new Op.MatMul(
-                    tokenMatrix(ownOfDraft("shared_head_head", has("output") ? "output" : "token_embd")),
-                    weights.optionalVector("output.bias", config.vocabulary()),
-                    state,
-                    output));
+            logits(x, finalState, ownOfDraft("shared_head_head", has("output") ? "output" : "token_embd"));
         }
+    }
+
+    /** Writes the {@link StageProgram#finalStates}: a row of the draft block that begins with this state. */
+    void passToDraft(Slot state) {
+        Slot[] row = carriedInto(config.layers()).toArray(Slot[]::new);
+        row[0] = state;
+        program.finalStates(join("final states", row));
+    }
+
+    /** The head: the named matrix times the final state of each wanted row. */
+    void logits(Slot rows, BiFunction<Scope, Slot, Slot> finalState, String matrix) {
+        var head = new Scope(this, "", true);
+        Slot picked = slot("picked", rows.width());
+        head.add(new Op.SelectRows(rows, picked));
+        Slot state = finalState.apply(head, picked);
+        output = slot("logits", config.vocabulary());
+        head.add(new Op.MatMul(
+                weights.matrix(matrix + ".weight", config.vocabulary(), state.width()),
+                weights.optionalVector("output.bias", config.vocabulary()),
+                state,
+                output));
     }
 
     /** The head of an encoder whose layers end with a norm, if the range ends with it. */

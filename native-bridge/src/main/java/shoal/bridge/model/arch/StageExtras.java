@@ -22,7 +22,7 @@ record StageExtras(TensorSource source, ModelLayout layout, StageSettings settin
 
     /** Layers and draft blocks. */
     static int blocks(Gguf header) {
-        return header.requiredInt(header.architecture() + ".block_count");
+        return TensorPlaces.blockCount(header);
     }
 
     /** @param weights from which the range's program was built */

@@ -149,7 +149,6 @@ class ArchitecturesTest {
                 "gpt-oss | gpt-oss.attention.sliding_window | null | gpt-oss.attention.sliding_window",
                 "phi3 | phi3.feed_forward_length | 31 | tensor blk.0.ffn_up.weight has shape [32, 64], expected [32, 62]",
                 "granite | granite.logit_scale | 0 | granite.logit_scale is 0.0, allowed are positive",
-                "granite | granite.rope.scaling.finetuned | false | granite.rope.scaling.finetuned is false",
                 "starcoder2 | starcoder2.attention.layer_norm_epsilon | null | attention.layer_norm_rms_epsilon",
                 "qwen3 | general.architecture | llama | llama.block_count",
                 "qwen3 | general.type | adapter | this file is a LoRA adapter (general.type is adapter)",

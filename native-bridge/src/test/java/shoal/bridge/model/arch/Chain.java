@@ -6,6 +6,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
@@ -63,6 +64,11 @@ final class Chain implements AutoCloseable {
     }
 
     float[] run(Batch.Wanted wanted, Part... parts) {
+        return run(wanted, UnaryOperator.identity(), parts);
+    }
+
+    /** @param ofLast changes the last stage's batch */
+    float[] run(Batch.Wanted wanted, UnaryOperator<Batch> ofLast, Part... parts) {
         Batch.Input input = new Batch.Input.Tokens(Arrays.stream(parts)
                 .flatMapToInt(part -> IntStream.of(part.tokens()))
                 .toArray());
@@ -78,7 +84,7 @@ final class Chain implements AutoCloseable {
                                     .withSnapshots(part.snapshots()))
                             .toList(),
                     input);
-            out = run(stage, batch);
+            out = run(stage, stage.isLast() ? ofLast.apply(batch) : batch);
             input = new Batch.Input.Activations(MemorySegment.ofArray(out));
         }
         return out;

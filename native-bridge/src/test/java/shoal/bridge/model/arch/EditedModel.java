@@ -34,6 +34,24 @@ final class EditedModel {
         }
     }
 
+    /** Adds a draft file, as the machines of a swarm see one. */
+    EditedModel withDraftFile(Path path, int layers) throws IOException {
+        try (ModelFile file = ModelFile.open(path)) {
+            file.header().metadata().forEach((key, value) -> {
+                if (key.startsWith(file.header().architecture())) {
+                    keys.put(key, value);
+                }
+            });
+            for (TensorInfo tensor : file.header().tensors()) {
+                put(
+                        new TensorInfo(
+                                "blk." + layers + ".draft." + tensor.name(), tensor.dimensions(), tensor.type(), 0),
+                        file.tensor(tensor));
+            }
+        }
+        return this;
+    }
+
     private void put(TensorInfo tensor, MemorySegment bytes) {
         tensors.put(tensor.name(), tensor);
         data.put(tensor.name(), Arena.ofAuto().allocate(bytes.byteSize(), 64).copyFrom(bytes));

@@ -35,7 +35,8 @@ class GgmlModelsTest {
     /** Of the largest logit. It is the references' tolerance for F16, in which ggml looks up GELU and Vulkan multiplies. */
     private static final double TOLERANCE = 6e-3;
 
-    private static final List<String> FOLDERS = List.of("arch", "arch-2026", "quants", "arch-2026/quants");
+    private static final List<String> FOLDERS =
+            List.of(References.RECORDED, "arch", "arch-2026", "quants", "arch-2026/quants");
 
     private final Kernels cpu = EmbeddingChain.kernels("cpu");
 
@@ -50,43 +51,37 @@ class GgmlModelsTest {
 
     /** @param names a pattern for the models' names */
     private Stream<DynamicTest> each(GgmlBuilds build, String folder, String names, Check check) {
-        return SharedData.json("testdata/" + folder + "/references.json")
-                .get("models")
-                .valueStream()
-                .filter(model -> model.get("name").asString().matches(names))
-                .map(model ->
-                        DynamicTest.dynamicTest(build + " " + model.get("name").asString(), () -> {
-                            try (ModelFile file = ModelFile.open(SharedData.file("testdata/" + folder + "/"
-                                            + model.get("file").asString()));
-                                    GgmlKernels device = build.open(Long.MAX_VALUE)) {
-                                // The oldest leaves Gated DeltaNet to Shoal's own kernels.
-                                check.run(
-                                        build == GgmlBuilds.OLDEST
-                                                ? new SplitKernels(List.of(
-                                                        new SplitKernels.Share(device, SplitKernels.AS_MANY_AS_FIT),
-                                                        new SplitKernels.Share(cpu, 0)))
-                                                : device,
-                                        file,
-                                        model);
-                                device.requireNoFailure();
-                            }
-                        }));
+        return References.each(folder, names, build + " ", (file, model) -> {
+            try (GgmlKernels device = build.open(Long.MAX_VALUE)) {
+                // The oldest leaves Gated DeltaNet to Shoal's own kernels.
+                check.run(
+                        build == GgmlBuilds.OLDEST
+                                ? new SplitKernels(List.of(
+                                        new SplitKernels.Share(device, SplitKernels.AS_MANY_AS_FIT),
+                                        new SplitKernels.Share(cpu, 0)))
+                                : device,
+                        file,
+                        model);
+                device.requireNoFailure();
+            }
+        });
     }
 
     Stream<DynamicTest> all(GgmlBuilds build, String cached) {
         return Stream.of(
                         FOLDERS.stream()
                                 .flatMap(folder -> each(build, folder, ".*", GgmlModelsTest::givesTheReference)),
-                        Stream.of("arch", "arch-2026")
+                        Stream.of(References.RECORDED, "arch", "arch-2026")
                                 .flatMap(folder -> each(build, folder, cached, this::sharesAndExportsItsCache)),
                         each(build, "embeddings", ".*", this::embeds),
                         each(build, "arch-2026", "gemma4-dense|qwen3vl", this::takesPictures),
-                        each(
-                                build,
-                                "arch-2026",
-                                "glm4moe|qwen35-nextn",
-                                (ggml, file, model) -> HybridFamiliesTest.compareDraft(
-                                        file, ggml, model.get("prompts").get(1), TOLERANCE)))
+                        Stream.of(References.RECORDED, "arch-2026")
+                                .flatMap(folder -> each(
+                                        build,
+                                        folder,
+                                        "glm4moe|qwen35-nextn|glm5-next",
+                                        (ggml, file, model) ->
+                                                HybridFamiliesTest.compareDrafts(file, ggml, model, TOLERANCE))))
                 .flatMap(tests -> tests);
     }
 

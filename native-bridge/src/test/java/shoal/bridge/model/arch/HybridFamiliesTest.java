@@ -40,19 +40,14 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import tools.jackson.databind.JsonNode;
 
-/** The models of testdata/arch-2026 give llama.cpp's logits, and the same bits however layers and texts are cut. */
+/** The tiny models of recent families give llama.cpp's logits, and the same bits however layers and texts are cut. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class HybridFamiliesTest {
-    private static final String FOLDER = "testdata/arch-2026/";
     private static final double TOLERANCE = 1e-4;
     private static final Batch.Wanted LAST = Batch.Wanted.LAST;
 
     private final Kernels cpu = cpu(KernelSettings.defaults());
     private @Nullable Kernels device;
-
-    private interface Check {
-        void run(ModelFile file, JsonNode model) throws Exception;
-    }
 
     private static Kernels cpu(KernelSettings settings) {
         return KernelChoice.of(settings).provider().open(settings);
@@ -74,18 +69,10 @@ class HybridFamiliesTest {
     }
 
     /** Checks the named models, or all. */
-    private static Stream<DynamicTest> each(Check check, String... names) {
-        return SharedData.json(FOLDER + "references.json")
-                .get("models")
-                .valueStream()
-                .filter(model -> names.length == 0
-                        || List.of(names).contains(model.get("name").asString()))
-                .map(model -> DynamicTest.dynamicTest(model.get("name").asString(), () -> {
-                    try (ModelFile file = ModelFile.open(
-                            SharedData.file(FOLDER + model.get("file").asString()))) {
-                        check.run(file, model);
-                    }
-                }));
+    private static Stream<DynamicTest> each(References.Check check, String... names) {
+        return Stream.of(References.RECORDED, "arch-2026")
+                .flatMap(folder ->
+                        References.each(folder, names.length == 0 ? ".*" : String.join("|", names), "", check));
     }
 
     private static JsonNode longPrompt(JsonNode model) {
@@ -178,7 +165,7 @@ class HybridFamiliesTest {
                 // Only deepseek4 has blocks that the shorter prompt does not fill.
                 compare(
                         chain,
-                        model.get("prompts").get(file.header().architecture().equals("deepseek4") ? 2 : 3),
+                        References.prompt(model, file.header().architecture().equals("deepseek4") ? 2 : 3),
                         4);
             }
         });
@@ -197,7 +184,8 @@ class HybridFamiliesTest {
                 "gemma4-moe",
                 "deepseek2",
                 "deepseek4",
-                "qwen4exp");
+                "qwen4exp",
+                "glm5-next");
     }
 
     @Tag("slow")
@@ -232,7 +220,8 @@ class HybridFamiliesTest {
                 "gemma4-e2b",
                 "deepseek4",
                 "qwen4exp",
-                "nemotron_h");
+                "nemotron_h",
+                "glm-dsa");
     }
 
     /** Each step has wrong guesses at its end. In the middle, a fork and a copy join the sequence in its batches. */
@@ -335,17 +324,22 @@ class HybridFamiliesTest {
 
     @TestFactory
     Stream<DynamicTest> draftBlocksGiveTheReferenceLogits() {
-        return each(
-                (file, model) -> {
-                    compareDraft(file, cpu, longPrompt(model), TOLERANCE);
-                    compareDraft(file, device(), longPrompt(model), TOLERANCE);
-                },
-                "qwen35-nextn",
-                "deepseek2-glm",
-                "glm4moe");
+        return each((file, model) -> {
+            compareDrafts(file, cpu, model, TOLERANCE);
+            compareDrafts(file, device(), model, TOLERANCE);
+        });
     }
 
-    static void compareDraft(ModelFile file, Kernels kernels, JsonNode prompt, double tolerance) {
+    static void compareDrafts(ModelFile file, Kernels kernels, JsonNode model, double tolerance) {
+        List<JsonNode> prompts = model.get("prompts")
+                .valueStream()
+                .filter(each -> each.has("draft"))
+                .toList();
+        assertEquals(Architectures.layout(file.header()).hasDraftBlock(), !prompts.isEmpty());
+        prompts.forEach(prompt -> compareDraft(file, kernels, prompt, tolerance));
+    }
+
+    private static void compareDraft(ModelFile file, Kernels kernels, JsonNode prompt, double tolerance) {
         int[] tokens = tokens(prompt);
         try (var chain = new Chain(file, StageSettings.of(kernels))) {
             Stage draft = Objects.requireNonNull(chain.last().draftBlock());
