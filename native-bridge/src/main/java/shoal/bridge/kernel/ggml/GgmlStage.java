@@ -12,6 +12,7 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheLostException;
+import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
@@ -36,6 +37,7 @@ public final class GgmlStage implements CompiledStage {
     private final Optional<HostRows> ahead;
 
     private final long cacheRoom;
+    private final boolean isSparse;
     private volatile @Nullable StageBuffers buffers;
     private int losses;
     private int lossesTold;
@@ -53,6 +55,8 @@ public final class GgmlStage implements CompiledStage {
         this.kernels = kernels;
         this.program = program;
         passes = new Passes(program, kernels.launchFlops());
+        isSparse =
+                program.body().stream().anyMatch(op -> op instanceof CacheOp.AttendRows rows && rows.blocks() != null);
         try {
             ahead = use(place -> Optional.ofNullable(place.load().ahead()));
             cacheRoom = use(StageBuffers::cacheRoom);
@@ -185,7 +189,7 @@ public final class GgmlStage implements CompiledStage {
         boolean working = !DryRun.isUnderWay();
         for (Pass pass : passes.of(
                 shared,
-                Pass.begin(shared),
+                Pass.begin(shared, isSparse),
                 token -> wholeTexts || (ahead.isPresent() && ahead.get().integer(shared, token.row(), 0) > 0))) {
             MemorySegment output = shared.output().asSlice(written);
             perform(place -> {

@@ -59,7 +59,7 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
      * All that a graph depends on.
      *
      * @param longest the positions of the longest sequence, rounded up
-     * @param runs tokens that update one state
+     * @param runs tokens that update one state, or that choose among one sequence's blocks
      */
     record Shape(
             int tokens, int wanted, boolean finalStates, Range pages, Range window, int longest, List<Range> runs) {
@@ -68,12 +68,19 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
         }
     }
 
-    /** Takes the pages and states for a batch. */
-    static List<Token> begin(StageBatch batch) {
+    /**
+     * Takes the pages and states for a batch.
+     *
+     * @param inRuns whether a slice must be a run even if it updates no state
+     */
+    static List<Token> begin(StageBatch batch, boolean inRuns) {
         List<Token> tokens = new ArrayList<>();
         for (StageBatch.Slice slice : batch.slices()) {
             var sequence = (GgmlSequence) slice.sequence();
             var runs = new ArrayDeque<>(sequence.beginWrite(slice));
+            if (inRuns && runs.isEmpty()) {
+                runs.add(new PagedSequence.StateRun<>(slice.firstPosition(), sequence.length(), null, 0));
+            }
             for (int position = slice.firstPosition(); position < sequence.length(); position++) {
                 if (!runs.isEmpty() && runs.getFirst().end() == position) {
                     runs.removeFirst();

@@ -141,7 +141,9 @@ final class SparseLowering {
                     List.of(op.out(), run),
                     tensors.apply(Fn.SET_ROWS, none, tensors.linear(tensors.rows(none, best), 1, -HIDDEN), best));
             if (travels) {
-                Tensor all = tensors.apply(Fn.ADD, none, tensors.reshape(ties, 1, blocks));
+                // The selection has been written into the first zeros.
+                Tensor zeros = tensors.apply(Fn.FILL, tensors.reshape(scores, 1, blocks, run.count()), 0f);
+                Tensor all = tensors.apply(Fn.ADD, zeros, tensors.reshape(ties, 1, blocks));
                 numbered.add(
                         padded(tensors.reshape(tensors.rows(all, best), best.size(0), run.count()), op.out(), run));
             }

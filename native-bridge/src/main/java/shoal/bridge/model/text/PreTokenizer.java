@@ -98,7 +98,8 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
                 "minerva-7b",
                 "mellum2");
         String threeDigits = cased("\\p{N}{1,3}");
-        define(plain(threeDigits), "smaug-bpe", "dbrx", "glm4", "chatglm-bpe");
+        define(plain(threeDigits), "smaug-bpe", "dbrx", "chatglm-bpe");
+        define(new PreTokenizer(compiled(threeDigits), true, false), "glm4", "glm5");
         define(
                 new PreTokenizer(compiled(threeDigits), true, true),
                 "llama-bpe",
