@@ -4,6 +4,8 @@
 programs=${XDG_CACHE_HOME:-$HOME/.cache}/shoal-ci
 actionlint_version=1.7.12
 ruff_version=0.17.8
+node_llama_cpp_version=3.22.3 # It holds llama.cpp v0.9.0.
+gguf_version=0.19.0
 nvcc_version=13.5.37
 nvrtc_version=13.5.79
 actionlint=$programs/actionlint-$actionlint_version

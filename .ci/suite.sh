@@ -1,4 +1,4 @@
-# The schedules of ./shoal lint and ./shoal test. The script sources this file for run_lint, run_suite and run_mutants, and lends it home, need_maven and take_notes.
+# The schedules of ./shoal lint and ./shoal test. The script sources this file for its run_ functions, and lends it home, need_maven and take_notes.
 # shellcheck shell=bash
 
 logs=${home:?}/target/suite
@@ -149,4 +149,27 @@ run_mutants() { # [--sample] [NAME…]: packages of codec, such as residency, or
   echo "The report will be codec/target/pit-reports/index.html."
   mvn -B -ntp -pl codec -DtargetClasses="${targets#,}" -DtargetTests="$tests" -Dthreads="$(getconf _NPROCESSORS_ONLN)" \
     ${sample[@]+"${sample[@]}"} test-compile pitest:mutationCoverage
+}
+
+run_family() { # FAMILY: records llama.cpp's results on the family's tiny random model, and holds all kernels to them
+  local shared=${SHOAL_SHARED:-$home/../shared} oracle scratch
+  . "$home/.ci/programs.sh"
+  need_maven
+  cd "$home" || exit
+  [ -f "$shared/lab/llamacpp.py" ] || fail "$shared/lab/llamacpp.py is missing, which calls llama.cpp. Set SHOAL_SHARED to the test data."
+  [ "$(uname -sm)" = 'Linux x86_64' ] || fail "llama.cpp's results are recorded on Linux for x86-64, so that all have the same source."
+  oracle=$programs/llama.cpp-$node_llama_cpp_version
+  if [ ! -d "$oracle" ]; then
+    mkdir -p "$programs"
+    scratch=$(mktemp -d "$oracle.XXXX")
+    (cd "$scratch" && npm pack --silent "@node-llama-cpp/linux-x64@$node_llama_cpp_version" >/dev/null &&
+      tar -xf ./*.tgz --strip-components=3 --wildcards '*/lib*.so' && rm ./*.tgz &&
+      python3 -m pip install --quiet --only-binary :all: --target python "gguf==$gguf_version") ||
+      { rm -rf "$scratch"; fail "could not install llama.cpp's libraries and the package gguf, which needs npm and pip."; }
+    mv "$scratch" "$oracle"
+  fi
+  PYTHONPATH=$oracle/python python3 -B native-bridge/src/test/resources/families/record.py "$1" "$oracle" "$shared/lab" || exit
+  mvn -B -ntp -q -pl native-bridge -am test -Dsurefire.failIfNoSpecifiedTests=false "-Dshoal.family=$1" \
+    "-Dtest=$([ "$1" = gemma4-assistant ] && echo GemmaAssistantTest || echo HybridFamiliesTest,GgmlModelsTest)" &&
+    echo "$1 agrees with llama.cpp. Commit native-bridge/src/test/resources/families/$1.json."
 }

@@ -2,7 +2,7 @@
 
     ./shoal test --family FAMILY
 
-That command installs numpy, gguf and llama.cpp's libraries, calls this script, and runs the tests of the family.
+That command installs gguf and llama.cpp's libraries, calls this script, and runs the tests of the family.
 """
 
 import argparse
@@ -36,7 +36,8 @@ def make(recipe, folder):
     path = folder / f"{recipe}.gguf"
     shoal = HERE.parents[4] / "shoal"
     options = ["--like", recipe, "--type", "F32", "--pure", "--seed", "1", "--out", path]
-    subprocess.run([shoal, "make-model", *options], check=True, stdout=subprocess.DEVNULL)
+    if subprocess.run([shoal, "make-model", *options], check=False, stdout=subprocess.DEVNULL).returncode:
+        sys.exit(1)
     return path
 
 

@@ -12,6 +12,8 @@ final class NearestModel {
     private static final List<Relative> RELATIVES = List.of(
             new Relative(".*(bert|embed)", "nomic-ai/nomic-embed-text-v1.5-GGUF"),
             new Relative("gemma", "ggml-org/gemma-4-E2B-it-GGUF"),
+            new Relative("glm5", "ggml-org/GLM-5.3-Flash-GGUF"),
+            new Relative("muse", "unsloth/Muse-Glimmer-30B-GGUF"),
             new Relative("(chat)?glm", "unsloth/GLM-4.7-Flash-GGUF"),
             new Relative("deepseek", "unsloth/DeepSeek-V3.1-GGUF"),
             new Relative("kimi", "unsloth/Kimi-K2-Instruct-GGUF"),

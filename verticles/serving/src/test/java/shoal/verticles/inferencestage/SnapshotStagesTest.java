@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -11,6 +12,7 @@ import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.generate.GenerationRequest;
@@ -19,6 +21,9 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
@@ -35,9 +40,13 @@ class SnapshotStagesTest {
     @ParameterizedTest
     @ValueSource(strings = {"qwen35-nextn", "gemma4-e2b", "nemotron_h", "deepseek4", "glm4moe"})
     void answersSurviveForksDraftsAndLosses(String name) throws IOException {
+        survive(TinyModels.file(name));
+    }
+
+    private static void survive(Path path) throws IOException {
         try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
-                ModelFile file = ModelFile.open(TinyModels.file(name))) {
+                ModelFile file = ModelFile.open(path)) {
             var settings = new StageSettings(kernels, 512, CacheType.F16);
             List<Stage> layers = IntStream.range(
                             0, Architectures.config(file.header()).layers())
@@ -77,6 +86,16 @@ class SnapshotStagesTest {
             })
     void soDoThoseOfTheOtherFamilies(String name) throws IOException {
         answersSurviveForksDraftsAndLosses(name);
+    }
+
+    /** These have no file among the test data. */
+    @Tag("slow")
+    @ParameterizedTest
+    @ValueSource(strings = {"muse-glimmer", "granitehybrid", "glm5-next", "glm-dsa", "deepseek32", "mistral4"})
+    void soDoThoseOfRandomModels(String family, @TempDir Path folder) throws IOException {
+        Path path = folder.resolve("model.gguf");
+        RandomModel.write(Recipe.of(family + "-tiny"), FileType.Q8_0, false, 1, path, _ -> {});
+        survive(path);
     }
 
     /** Every ninth guess is wrong. Mirostat's state must go back with the stages' memory, and two stages are lost in the middle. */
