@@ -2,7 +2,8 @@
 # Installs what the tests of ggml need: its newest build with Vulkan, a Vulkan driver that runs on the CPU, and the validation layers.
 # The oldest supported ggml comes with Ollama.
 set -euo pipefail
-. "$(dirname "$0")/programs.sh"
+cd "$(dirname "$0")/.."
+. .ci/programs.sh
 lavapipe=$programs/lavapipe-26.2.3
 [ -d "$lavapipe/share/vulkan" ] ||
   micromamba create -y -q -p "$lavapipe" -c conda-forge mesa-lavapipe=26.2.3 libvulkan-loader vulkan-validation-layers=1.4.341
