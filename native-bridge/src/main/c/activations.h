@@ -1,5 +1,5 @@
 /*
- * Quantised activations, as three layouts; Layout.java chooses.
+ * Quantised activations, as four layouts; Layout.java chooses.
  *
  * Few tokens are multiplied row by row. Per token: levels, one byte a column; the same in another order; then
  * arrays with an entry per block of 32: scale, sum of the levels, of those of the first half, of those of the second half. Columns
@@ -7,6 +7,7 @@
  *
  * Small batches are multiplied with bands of rows. Per eight blocks and token, in that order, they have one struct strip. With
  * i8mm, two tokens share the levels of their strips, as [block][4][token][8 columns], so an odd batch has room for one more.
+ * Q1_0 and Q2_0 have a struct bit_strip instead, also for one token.
  *
  * Many tokens are multiplied with panels of rows. They lie in tiles of at most TILE tokens (tile_at): per tile, blocks in the order of
  * walk_starts; per block and token one struct cell. After all cells follows a struct halves or split_cell for each of them.
@@ -39,6 +40,13 @@ struct strip {
 };
 
 static inline int strip_count(int columns) { return (columns / BLOCK + STRIP_BLOCKS - 1) / STRIP_BLOCKS; }
+
+/* The same for Q1_0 and Q2_0. Word j of a block has its columns j, j + 8, j + 16 and j + 24. */
+struct bit_strip {
+    int8_t levels[BLOCK / 4][STRIP_BLOCKS][4];
+    float scales[STRIP_BLOCKS];
+    int32_t sums[STRIP_BLOCKS]; /* of the levels */
+};
 
 /* One token's block: its levels, and what every kernel needs of them. */
 struct cell {

@@ -9,14 +9,15 @@
 /* As GGUF numbers them. */
 enum {
     F32 = 0, F16 = 1, Q4_0 = 2, Q4_1 = 3, Q5_0 = 6, Q5_1 = 7, Q8_0 = 8, Q2_K = 10, Q3_K = 11, Q4_K = 12, Q5_K = 13, Q6_K = 14,
-    IQ2_XXS = 16, IQ2_XS = 17, IQ3_XXS = 18, IQ1_S = 19, IQ4_NL = 20, IQ3_S = 21, IQ2_S = 22, IQ4_XS = 23, IQ1_M = 29, BF16 = 30, MXFP4 = 39
+    IQ2_XXS = 16, IQ2_XS = 17, IQ3_XXS = 18, IQ1_S = 19, IQ4_NL = 20, IQ3_S = 21, IQ2_S = 22, IQ4_XS = 23, IQ1_M = 29, BF16 = 30, MXFP4 = 39,
+    Q1_0 = 41, Q2_0 = 42
 };
 
 /* Everything here is called with a constant type, and comes down to that type's few instructions. */
 
 INLINE int type_bytes(int type) {
     switch (type) {
-        case Q4_0: return 18;
+        case Q4_0: case Q1_0: case Q2_0: return 18;
         case Q4_1: return 20;
         case Q5_0: return 22;
         case Q5_1: return 24;
@@ -40,7 +41,7 @@ INLINE int type_bytes(int type) {
 }
 
 /* Blocks of 32 in a block of the type. */
-INLINE int type_parts(int type) { return type_bytes(type) > type_bytes(Q8_0) ? 8 : 1; }
+INLINE int type_parts(int type) { return type == Q1_0 ? 4 : type == Q2_0 ? 2 : type_bytes(type) > type_bytes(Q8_0) ? 8 : 1; }
 
 /* Whether activations are scaled by powers of two for a type: those in blocks of 256. ActivationScale.java says why. */
 INLINE int takes_powers(int type) { return type_parts(type) == 8; }

@@ -17,6 +17,7 @@
 #include "cached_rows.h"
 #include "coded_panels.h"
 #include "coded_rows_256.h"
+#include "few_bits.h"
 #ifdef __AVX512F__
 #include "coded_rows_512.h"
 #define CODED_ROWS(T, ...) (is_iq1(T) ? multiply_coded_rows(T, __VA_ARGS__) : multiply_permuted_rows(T, __VA_ARGS__))
@@ -28,6 +29,7 @@ static void pack(int layout, const float *x, int width, int tokens, int from, in
     switch (layout) {
         case FOR_ROWS: pack_rows(x, width, from, to, powers, packed); break;
         case FOR_BANDS: pack_strips(x, width, tokens, from, to, powers, packed); break;
+        case FOR_BITS: pack_bit_strips(x, width, tokens, from, to, packed); break;
         default: pack_tiles(x, width, tokens, from, to, powers, TILE, packed); break;
     }
 }
@@ -62,7 +64,7 @@ static void pack(int layout, const float *x, int width, int tokens, int from, in
         if (layout == FOR_BANDS) {                                                                                                 \
             multiply_bands(T, w, rows, columns, (const struct strip *)x, tokens, out, stride);                                     \
         } else if (layout == FOR_PANELS) {                                                                                         \
-            panels_##PANEL((struct packer){type_bytes(T), pack_##T}, w, rows, columns, x, tokens, out, stride, scratch);           \
+            panels_##PANEL((struct packer){strip_bytes(T), pack_##T}, w, rows, columns, x, tokens, out, stride, scratch);           \
         } else {                                                                                                                   \
             BY_ROWS                                                                                                                \
         }                                                                                                                          \
@@ -105,6 +107,22 @@ PANELS_OF(IQ3_S) PANELS_OF(IQ3_XXS) PANELS_OF(IQ2_XS) PANELS_OF(IQ2_XXS) PANELS_
 
 CODED_TYPES(OF_CODED_TYPE)
 
+#define OF_BIT_TYPE(T)                                                                                                             \
+    static void pack_##T(const uint8_t *w, int count, int blocks, uint8_t *panel) { pack_bit_panel(T, w, count, blocks, panel); }  \
+    static __attribute__((noinline)) void multiply_##T(int layout, const uint8_t *w, int rows, int columns, const void *x,         \
+                                                       int tokens, float *out, int stride, uint8_t *scratch) {                     \
+        if (layout == FOR_PANELS) {                                                                                                \
+            panels_Q4_0((struct packer){strip_bytes(T), pack_##T}, w, rows, columns, x, tokens, out, stride, scratch);             \
+        } else if (tokens == 1) {                                                                                                  \
+            multiply_bits(T, w, rows, columns, x, 1, out, stride);                                                                 \
+        } else {                                                                                                                   \
+            multiply_bits(T, w, rows, columns, x, tokens, out, stride);                                                            \
+        }                                                                                                                          \
+    }
+#define BIT_TYPES(DO) DO(Q1_0) DO(Q2_0)
+
+BIT_TYPES(OF_BIT_TYPE)
+
 static int multiply(int layout, int type, const uint8_t *w, int rows, int columns, const void *x, int tokens, float *out, int out_stride,
                     uint8_t *scratch) {
 #ifdef __AVX512F__
@@ -122,6 +140,7 @@ static int multiply(int layout, int type, const uint8_t *w, int rows, int column
         return 0;
         ALL_TYPES(CASE)
         CODED_TYPES(CASE)
+        BIT_TYPES(CASE)
         default: return 1;
     }
 }

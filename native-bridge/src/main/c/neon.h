@@ -114,6 +114,7 @@ NEON_INLINE __m128i _mm_srli_si128(__m128i x, int bytes) { return bytes == 8 ? v
 
 /* Places. Indices of a look-up are below 16, or 255 for zero. */
 PAIR2(_mm256_shuffle_epi8, vqtbl1q_u8)
+NEON_INLINE __m128i _mm_shuffle_epi8(__m128i x, __m128i indices) { return vqtbl1q_u8(x, indices); }
 #define ZIP(NAME, ZIPPED, VIEW, BACK) \
     NEON_INLINE __m256i NAME(__m256i x, __m256i y) { return (__m256i){BACK(ZIPPED(VIEW(x.a), VIEW(y.a))), BACK(ZIPPED(VIEW(x.b), VIEW(y.b)))}; }
 ZIP(_mm256_unpacklo_epi32, vzip1q_u32, WORDS, vreinterpretq_u8_u32)

@@ -347,9 +347,9 @@ INLINE void panel_of_tile(int type, int size, const uint8_t *panel, size_t apart
 #undef SIZE
 }
 
-/* How the weights are stored: bytes of a block, and what packs them as pack_panel does. */
+/* How the weights are stored: bytes of eight blocks of 32, and what packs them as pack_panel does. */
 struct packer {
-    int block_bytes;
+    int strip_bytes;
     void (*pack)(const uint8_t *w, int count, int blocks, uint8_t *panel);
 };
 
@@ -357,7 +357,7 @@ INLINE void multiply_panels(int type, struct packer packer, const uint8_t *w, in
                             float *out, int out_stride, uint8_t *scratch) {
     enum { GROUP = PANELS * PANEL_ROWS };
     int blocks = columns / BLOCK, tiles = tile_count(tokens, TILE);
-    size_t row_bytes = (size_t)(blocks / type_parts(type)) * packer.block_bytes;
+    size_t row_bytes = (size_t)blocks * packer.strip_bytes / STRIP_BLOCKS;
     size_t panel_bytes = (size_t)blocks * panel_block_bytes(type);
     size_t lines = ROWS_AT_ONCE * row_bytes / 64 + 1, steps = 2 * (size_t)blocks * tiles;
     for (int from = 0; from < rows; from += ROWS_AT_ONCE) {

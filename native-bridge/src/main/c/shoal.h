@@ -12,7 +12,7 @@
 #endif
 
 /* Counts up when the meaning of an exported symbol changes; a library of another version is not used. */
-#define SHOAL_VERSION 5
+#define SHOAL_VERSION 6
 
 EXPORT int32_t shoal_version(void);
 
@@ -23,7 +23,7 @@ enum { LEVEL_AVX2, LEVEL_AVXVNNI, LEVEL_AVX512VNNI, LEVEL_NEON, LEVEL_I8MM, LEVE
 EXPORT uint32_t shoal_levels(void);
 
 /* How activations are packed, and which kernels take them. Only what Layout.java chooses for a level and a batch is compiled. */
-enum { FOR_ROWS, FOR_BANDS, FOR_PANELS };
+enum { FOR_ROWS, FOR_BANDS, FOR_PANELS, FOR_BITS };
 
 /* Bytes that tokens rows of width activations take once packed. */
 EXPORT int64_t shoal_packed_bytes(int32_t width, int32_t tokens);
@@ -79,7 +79,8 @@ EXPORT void shoal_map(int32_t level, int32_t function, float a, float b, const f
 
 /*
  * What RecurrenceBlock.java says. The pointers are those of the head's first token. The next token's lie key_stride, heads, or
- * heads * value_size floats further. value_size: a multiple of 16. scratch: (key_size + 1) * value_size floats.
+ * heads * value_size floats further. delta_rule: 0, 1, or 2 with a decay for each row of the state.
+ * value_size: a multiple of 16. scratch: (key_size + 1) * value_size floats.
  */
 EXPORT void shoal_recur(int32_t level, int32_t delta_rule, int32_t tokens, int32_t heads, int32_t key_size, int32_t key_stride,
                         int32_t value_size, const float *queries, const float *keys, const float *values, const float *decays,

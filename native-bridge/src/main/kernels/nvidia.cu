@@ -136,7 +136,8 @@ KERNEL void nvidia_three(THREE_PARAMETERS) {
 /* Room for so many parts and what lies beside them, up to the next boundaries of 16 bytes. */
 #define ROOM(parts) ((PARTS_BYTES(parts) + 30) / 16 * 16)
 
-#if defined(TYPE_Q2_K) || defined(TYPE_Q3_K) || defined(TYPE_Q6_K) || defined(TYPE_IQ2_S) || defined(TYPE_IQ2_XS) || defined(TYPE_IQ1_M)
+#if defined(TYPE_Q2_K) || defined(TYPE_Q3_K) || defined(TYPE_Q6_K) || defined(TYPE_IQ2_S) || defined(TYPE_IQ2_XS) || defined(TYPE_IQ1_M) || \
+        defined(TWO_SCALES)
 /* Both halves of 16 have a scale of their own. */
 #define HAS_HALVES
 #endif
@@ -144,7 +145,9 @@ KERNEL void nvidia_three(THREE_PARAMETERS) {
 /* What a part gives: low and high are the products of its halves' levels, less the offset, with the activation's levels. */
 FUNCTION float part_value(float d, float m, int s0, int s1, int f0, int f1, int low, int high, float scale, int low_sum, int high_sum) {
     float value = (float)(s0 * low + s1 * high) * (d * scale);
-#if defined(HAS_CONSTANT)
+#if defined(TWO_SCALES)
+    value = fma((float)high, m * scale, value);
+#elif defined(HAS_CONSTANT)
     value = fma((float)(f0 * low_sum + f1 * high_sum), m * scale, value);
 #endif
     return value;

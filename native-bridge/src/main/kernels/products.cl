@@ -6,7 +6,7 @@
 
 /*
  * 32 values: value i is d * s * (level i - offset) + m * f, s and f being those of its half of 16; levels are signed bytes, or bytes
- * below 128.
+ * below 128. With TWO_SCALES the second half is m * level i instead.
  */
 typedef struct {
     float d, m;
@@ -51,6 +51,33 @@ FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *pa
         uint pairs = word2(block + 2 + 4 * k);
         words[k] = pairs & 0x0f0f0f0fu;
         words[k + 4] = pairs >> 4 & 0x0f0f0f0fu;
+    }
+}
+
+#elif defined(TYPE_Q1_0)
+#define BLOCK_BYTES 18
+#define BLOCK_PARTS 4
+
+FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *part) {
+    uint bits = word2(block + 2 + 4 * index);
+    part->d = HALF_AT(block);
+    part->offset = 1;
+    for (int k = 0; k < 8; k++) {
+        words[k] = spread(bits, 4 * k) << 1;
+    }
+}
+
+#elif defined(TYPE_Q2_0)
+#define BLOCK_BYTES 18
+#define BLOCK_PARTS 2
+
+FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *part) {
+    part->d = HALF_AT(block);
+    part->offset = 1;
+    for (int k = 0; k < 8; k++) {
+        uint four = block[2 + 8 * index + k];
+        four |= four << 12;
+        words[k] = (four | four << 6) & 0x03030303u;
     }
 }
 
@@ -190,9 +217,9 @@ FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *pa
     }
 }
 
-#elif defined(TYPE_IQ4_NL) || defined(TYPE_IQ4_XS) || defined(TYPE_MXFP4)
+#elif defined(TYPE_IQ4_NL) || defined(TYPE_IQ4_XS) || defined(TYPE_MXFP4) || defined(TYPE_NVFP4)
 
-#if defined(TYPE_MXFP4)
+#if defined(TYPE_MXFP4) || defined(TYPE_NVFP4)
 /* Twice 0, 0.5, 1, 1.5, 2, 3, 4, 6, then the same below 0. */
 CONSTANT signed char TABLE[16] = {0, 1, 2, 3, 4, 6, 8, 12, 0, -1, -2, -3, -4, -6, -8, -12};
 #else
@@ -232,6 +259,28 @@ FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *pa
     int high = (block[2] | block[3] << 8) >> 2 * index & 3;
     part->d = HALF_AT(block) * (float)((low | high << 4) - 32);
     look_up(block + 8 + 16 * index, words);
+}
+
+#elif defined(TYPE_NVFP4)
+#define BLOCK_BYTES 36
+#define BLOCK_PARTS 2
+#define HAS_CONSTANT
+#define TWO_SCALES
+
+FUNCTION float half_of_e4m3(int bits) {
+    int exponent = bits >> 3 & 15;
+    return bits == 127 ? 0.0f : (float)((exponent == 0 ? 2 * (bits & 7) : 8 + (bits & 7)) << exponent) * (1.0f / 2048.0f);
+}
+
+FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *part) {
+    uint runs[8];
+    part->d = half_of_e4m3(block[2 * index]);
+    part->m = half_of_e4m3(block[2 * index + 1]);
+    part->s1 = 0;
+    look_up(block + 4 + 16 * index, runs);
+    for (int k = 0; k < 8; k++) {
+        words[k] = runs[k / 4 * 2 + k % 2 + (k & 2) * 2];
+    }
 }
 
 #else
@@ -406,7 +455,9 @@ KERNEL void embed(GLOBAL const uchar *table, GLOBAL const int *batch, GLOBAL flo
         for (int i = 0; i < PART; i++) {
             int level = (int)(signed char)(words[i / 4] >> 8 * (i % 4) & 255u) - part.offset;
             float value = part.d * (float)((i < 16 ? part.s0 : part.s1) * level);
-#if defined(HAS_CONSTANT)
+#if defined(TWO_SCALES)
+            value += part.m * (float)(i < 16 ? 0 : level);
+#elif defined(HAS_CONSTANT)
             value += part.m * (float)(i < 16 ? part.f0 : part.f1);
 #endif
             out[index * PART + i] = value;
@@ -466,7 +517,9 @@ FUNCTION void multiply_tile(
                     int high_sum = level_sums[2 * at + 1];
                     int product = part.s0 * (low - part.offset * low_sum) + part.s1 * (high - part.offset * high_sum);
                     sums[t] = fma((float)product, part.d * scales[at], sums[t]);
-#if defined(HAS_CONSTANT)
+#if defined(TWO_SCALES)
+                    sums[t] = fma((float)high, part.m * scales[at], sums[t]);
+#elif defined(HAS_CONSTANT)
                     sums[t] = fma((float)(part.f0 * low_sum + part.f1 * high_sum), part.m * scales[at], sums[t]);
 #endif
                 }

@@ -70,7 +70,9 @@ public class MatMulBenchmark {
             GgmlType.IQ2_XS,
             GgmlType.IQ2_XXS,
             GgmlType.IQ1_M,
-            GgmlType.IQ1_S));
+            GgmlType.IQ1_S,
+            GgmlType.Q2_0,
+            GgmlType.Q1_0));
 
     /** Rows that are checked; fewer than a panel, so that the rest of one is seen too. */
     private static final int CHECKED_ROWS = 3;
@@ -131,7 +133,8 @@ public class MatMulBenchmark {
     /** Where a block's scale and constant lie, which random bytes would make infinite. */
     private static int[] halves(GgmlType type) {
         return switch (type) {
-            case Q8_0, Q4_0, Q5_0, IQ4_NL, IQ4_XS, IQ3_S, IQ3_XXS, IQ2_S, IQ2_XS, IQ2_XXS, IQ1_S -> new int[] {0};
+            case Q8_0, Q4_0, Q5_0, IQ4_NL, IQ4_XS, IQ3_S, IQ3_XXS, IQ2_S, IQ2_XS, IQ2_XXS, IQ1_S, Q2_0, Q1_0 ->
+                new int[] {0};
             case IQ1_M -> new int[] {54}; // This short holds the top four bits of the scale.
             case Q4_1, Q5_1, Q4_K, Q5_K -> new int[] {0, 2};
             case Q2_K -> new int[] {80, 82};

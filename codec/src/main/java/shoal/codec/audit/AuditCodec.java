@@ -2,10 +2,13 @@ package shoal.codec.audit;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 
 /** {@link AuditMessage}s to frames and back; docs/internals/PROTOCOL.md has the layout. */
 public final class AuditCodec {
@@ -28,7 +31,12 @@ public final class AuditCodec {
             }
             case AuditMessage.Recompute m -> {
                 Choosing choosing = m.choosing();
-                m.setup().write(out.putByte(3));
+                if (m.overlays().isEmpty()) {
+                    out.putByte(3);
+                } else {
+                    m.overlays().write(out.putByte(9).putHash(m.weights()));
+                }
+                m.setup().write(out);
                 out.putText(m.fileName()).putLong(m.fileSize()).putByte(choosing == null ? 0 : 1);
                 if (choosing != null) {
                     choosing.write(out);
@@ -76,15 +84,8 @@ public final class AuditCodec {
                         in.readLong("session"),
                         in.readInt("first position"),
                         in.readInt("rows"));
-            case 3 ->
-                new AuditMessage.Recompute(
-                        StageSetup.read(in),
-                        in.readText("file name", Frame.MAX_TEXT_BYTES),
-                        in.readLong("file size"),
-                        in.readVarint("has a choosing", 0, 1) == 0 ? null : Choosing.read(in),
-                        in.readInt("first position"),
-                        in.readHash("chain before"),
-                        in.readSlice("rows", in.remaining()));
+            case 3 -> recompute(null, Overlays.NONE, in);
+            case 9 -> recompute(in.readHash("weights"), Overlays.read(in), in);
             case 4 -> {
                 var verdicts = new ArrayList<Verdict>();
                 for (int left = in.readCount("verdicts", AuditMessage.Verdicts.MAX, 1); left > 0; left--) {
@@ -98,5 +99,20 @@ public final class AuditCodec {
             case 8 -> new AuditMessage.StopTranscribing(in.readLong("pipeline"));
             default -> throw new MalformedException("the kind of an audit's message is " + kind + ", allowed 0..8");
         };
+    }
+
+    /** @param weights null where the set-up names them */
+    private static AuditMessage recompute(@Nullable Hash256 weights, Overlays overlays, ByteCursor in) {
+        StageSetup setup = StageSetup.read(in);
+        return new AuditMessage.Recompute(
+                setup,
+                in.readText("file name", Frame.MAX_TEXT_BYTES),
+                in.readLong("file size"),
+                in.readVarint("has a choosing", 0, 1) == 0 ? null : Choosing.read(in),
+                in.readInt("first position"),
+                in.readHash("chain before"),
+                in.readSlice("rows", in.remaining()),
+                weights == null ? setup.file() : weights,
+                overlays);
     }
 }

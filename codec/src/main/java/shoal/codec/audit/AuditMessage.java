@@ -7,7 +7,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 
 /** What travels in a {@link Frame.Audit}: a coordinator's question, or the answer to it. */
 public sealed interface AuditMessage {
@@ -55,9 +57,26 @@ public sealed interface AuditMessage {
             @Nullable Choosing choosing,
             int first,
             Hash256 before,
-            ByteBuffer rows)
+            ByteBuffer rows,
+            Hash256 weights,
+            Overlays overlays)
             implements AuditMessage {
+        /** For a model without overlays, whose set-up names the file of its weights. */
+        public Recompute(
+                StageSetup setup,
+                String fileName,
+                long fileSize,
+                @Nullable Choosing choosing,
+                int first,
+                Hash256 before,
+                ByteBuffer rows) {
+            this(setup, fileName, fileSize, choosing, first, before, rows, setup.file(), Overlays.NONE);
+        }
+
         public Recompute {
+            if (!overlays.identity(weights).equals(setup.file())) {
+                throw new MalformedException("the weights and overlays are not those that the stage's set-up names");
+            }
             Bounds.requireText("file name", fileName, Frame.MAX_TEXT_BYTES);
             requireRange("file size", fileSize, 0, Long.MAX_VALUE);
             requireRange("first position", first, 0, Frame.Activation.MAX_POSITION);

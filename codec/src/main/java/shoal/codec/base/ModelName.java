@@ -27,7 +27,7 @@ public record ModelName(String typed) {
 
     private static final Pattern HUB_OWNER =
             Pattern.compile("(?i)(?:\\w+://)?(?:www\\.)?(?:hf|huggingface)\\.co/([^/]+)/");
-    private static final Pattern TYPE = Pattern.compile("[-._](i?q\\d\\w*|b?f16|f32|mxfp4)");
+    private static final Pattern TYPE = Pattern.compile("[-._](i?q\\d\\w*|b?f16|f32|(?:mx|nv)fp4)");
 
     /** A model, as far as its names go. */
     public interface Named {

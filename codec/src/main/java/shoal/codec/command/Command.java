@@ -16,6 +16,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Urgency;
 
@@ -36,6 +37,7 @@ public sealed interface Command {
      * @param size of that file in bytes, which a pieces root does not prove; 0 if the sender does not know it
      * @param link a magnet link with further sources of the file, or null
      * @param urgency of its fetch. The same layers may be asked for again, more urgently
+     * @param overlays that the layers compute with. With any, infoHash must be the pieces root
      */
     record LoadShard(
             int shardId,
@@ -44,10 +46,27 @@ public sealed interface Command {
             @Nullable Hash256 infoHash,
             long size,
             @Nullable String link,
-            Urgency urgency)
+            Urgency urgency,
+            Overlays overlays)
             implements Command {
         public static final String NAME = "LOAD_SHARD";
         public static final int MAX_LINK_BYTES = 8192;
+
+        public LoadShard(
+                int shardId,
+                @Nullable String model,
+                @Nullable LayerRange layers,
+                @Nullable Hash256 infoHash,
+                long size,
+                @Nullable String link,
+                Urgency urgency) {
+            this(shardId, model, layers, infoHash, size, link, urgency, Overlays.NONE);
+        }
+
+        /** By which tasks and UNLOAD_SHARD name these layers once they are loaded. */
+        public @Nullable Hash256 stageHash() {
+            return infoHash == null ? null : overlays.identity(infoHash);
+        }
 
         public LoadShard(
                 int shardId,

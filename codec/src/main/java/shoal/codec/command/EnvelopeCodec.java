@@ -18,6 +18,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.UncodedFailures;
 import shoal.codec.wire.Urgency;
@@ -117,6 +119,8 @@ public final class EnvelopeCodec {
                 if (load.link() != null) {
                     params.put("link", load.link());
                 }
+                putFile(params, "adapter", load.overlays().adapter());
+                putFile(params, "draft", load.overlays().draft());
             }
             case Command.UnloadShard unload -> {
                 params.put("shard_id", unload.shardId());
@@ -542,6 +546,16 @@ public final class EnvelopeCodec {
         }
     }
 
+    private static void putFile(ObjectNode params, String key, Frame.@Nullable FileEntry file) {
+        if (file != null) {
+            params.putObject(key)
+                    .put("info_hash", file.infoHash().toHex())
+                    .put("pieces_root", file.piecesRoot().toHex())
+                    .put("name", file.name())
+                    .put("size", file.size());
+        }
+    }
+
     private static Command command(String name, Fields params) {
         return switch (name) {
             case Command.LoadShard.NAME ->
@@ -552,7 +566,8 @@ public final class EnvelopeCodec {
                         params.hashOrNull("info_hash"),
                         params.longOr("size", 0),
                         params.textOrNull("link"),
-                        Urgency.ofText(params.textOr("urgency", "")));
+                        Urgency.ofText(params.textOr("urgency", "")),
+                        new Overlays(params.fileOrNull("adapter"), params.fileOrNull("draft")));
             case Command.UnloadShard.NAME ->
                 new Command.UnloadShard(
                         params.integer("shard_id"), params.layersOrNull("layers"), params.hashOrNull("info_hash"));
@@ -920,6 +935,14 @@ public final class EnvelopeCodec {
 
         @Nullable Hash256 hashOrNull(String key) {
             return has(key) ? hash(key) : null;
+        }
+
+        Frame.@Nullable FileEntry fileOrNull(String key) {
+            Fields file = objectOrEmpty(key);
+            return has(key)
+                    ? new Frame.FileEntry(
+                            file.hash("info_hash"), file.hash("pieces_root"), file.text("name"), file.longValue("size"))
+                    : null;
         }
 
         NodeId node(String key) {

@@ -52,7 +52,7 @@ public sealed interface Result {
      * @param speeds how fast it was measured to be, for each type of weights that it has run
      * @param activations the encodings that it can send and receive
      * @param embeds whether it computes embedding models and rerankers
-     * @param architectures the model families that it runs; empty from an older node
+     * @param architectures the model families that it runs, and its {@link Abilities}; empty from the oldest
      * @param paging null if it cannot page experts
      * @param onBattery whether it spares its battery
      * @param inUse whether its user's other programs need it

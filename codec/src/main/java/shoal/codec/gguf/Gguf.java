@@ -108,7 +108,7 @@ public final class Gguf {
         String kind = text("general.type");
         if ("adapter".equals(kind)) {
             throw new MalformedException("this file is a LoRA adapter (general.type is adapter), not a model;"
-                    + " adapters are not supported, name a model that they are merged into");
+                    + " give it to the model that it was trained on: shoal cp MODEL NAME --adapter FILE");
         }
         if ("mmproj".equals(kind) || "clip".equals(text("general.architecture"))) {
             throw new MalformedException("this file is a projector for images or sound (mmproj), not a model;"

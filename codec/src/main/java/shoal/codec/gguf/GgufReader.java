@@ -43,6 +43,10 @@ public final class GgufReader {
     public static final String DAMAGED =
             ". If the file's SHA-256 differs from the publisher's, download it again; if not, use another release.";
 
+    /** Its first makers gave Q2_0's number to blocks of 128, which are shorter. */
+    private static final String OTHER_Q2_0 =
+            ". Its Q2_0 has blocks of 128, which only a fork of llama.cpp reads; take the release in blocks of 64 (g64)";
+
     private static final String TRUNCATED = ". Download it again.";
     private static final ValueLayout.OfInt INT = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
@@ -285,11 +289,12 @@ public final class GgufReader {
         byOffset.sort(Comparator.comparingLong(TensorInfo::offset));
         long end = 0;
         String before = "";
+        boolean isOverlong = false;
         for (TensorInfo tensor : byOffset) {
             if (tensor.offset() < end) {
                 throw new MalformedException("tensor " + tensor.name() + " begins at byte "
                         + grouped(dataOffset + tensor.offset()) + " but " + before + " ends at byte "
-                        + grouped(dataOffset + end) + DAMAGED);
+                        + grouped(dataOffset + end) + (isOverlong ? OTHER_Q2_0 : DAMAGED));
             }
             long size = tensor.sizeBytes();
             if (tensor.offset() > fileSize - dataOffset || size > fileSize - dataOffset - tensor.offset()) {
@@ -301,6 +306,7 @@ public final class GgufReader {
             }
             end = tensor.offset() + size;
             before = tensor.name();
+            isOverlong = tensor.type() == GgmlType.Q2_0;
         }
     }
 

@@ -149,6 +149,9 @@ public final class LayerWeights {
             case 30 -> "IQ4_XS";
             case 31 -> "IQ1_M";
             case 38 -> "MXFP4";
+            case 39 -> "NVFP4";
+            case 40 -> "Q1_0";
+            case 41 -> "Q2_0";
             default -> "type " + fileType;
         };
     }

@@ -10,6 +10,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.ModelName;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 
 /**
  * The last change to one name of a swarm's list.
@@ -135,7 +136,9 @@ public record ModelEntry(
                 : this;
     }
 
+    /** A version without overlays reads an entry with some as withheld, so it keeps the weights and does not answer without the adapter. */
     byte[] toBytes() {
+        Overlays overlays = files == null ? Overlays.NONE : files.overlays();
         var out = new ByteWriter()
                 .putText(name)
                 .putVarint(stamp)
@@ -144,18 +147,19 @@ public record ModelEntry(
         out.putText(file)
                 .putText(source)
                 .putSizedBytes(preset.toBytes())
-                .putVarint(withheld ? 1 : 0)
+                .putVarint(withheld || !overlays.isEmpty() ? 1 : 0)
                 .putVarint(files == null ? 0 : 1);
         if (files != null) {
             files.write(out);
         }
-        return out.putVarint(sourcesFreed ? 1 : 0).toBytes();
+        out.putVarint(sourcesFreed ? 1 : 0);
+        return (overlays.isEmpty() ? out : overlays.write(out).putVarint(withheld ? 1 : 0)).toBytes();
     }
 
     /** Bytes after the known fields are left to later versions. */
     static ModelEntry parse(byte[] bytes) {
         var in = new ByteCursor(bytes);
-        return new ModelEntry(
+        var old = new ModelEntry(
                 Fields.text(in),
                 Fields.number(in),
                 Fields.number(in),
@@ -166,5 +170,20 @@ public record ModelEntry(
                 Fields.flag(in),
                 Fields.flag(in) ? ModelFiles.read(in) : null,
                 Fields.flag(in));
+        if (old.files == null || in.remaining() == 0) {
+            return old;
+        }
+        ModelFiles files = old.files.with(Overlays.read(in));
+        return new ModelEntry(
+                old.name,
+                old.stamp,
+                old.revision,
+                old.state,
+                old.file,
+                old.source,
+                old.preset,
+                Fields.flag(in),
+                files,
+                old.sourcesFreed);
     }
 }

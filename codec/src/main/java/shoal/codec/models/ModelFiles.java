@@ -2,6 +2,7 @@ package shoal.codec.models;
 
 import java.net.URI;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
@@ -12,6 +13,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.Frame.FileEntry;
+import shoal.codec.wire.Overlays;
 
 /**
  * What a model consists of, and who keeps it.
@@ -20,7 +22,17 @@ import shoal.codec.wire.Frame.FileEntry;
  * @param shares the layers that each machine has to keep. Others may hold some too
  */
 public record ModelFiles(
-        FileEntry weights, @Nullable FileEntry projector, Facts facts, List<Origin> origins, List<Share> shares) {
+        FileEntry weights,
+        @Nullable FileEntry projector,
+        Facts facts,
+        List<Origin> origins,
+        List<Share> shares,
+        Overlays overlays) {
+    public ModelFiles(
+            FileEntry weights, @Nullable FileEntry projector, Facts facts, List<Origin> origins, List<Share> shares) {
+        this(weights, projector, facts, origins, shares, Overlays.NONE);
+    }
+
     /** What clients are told of the header. @param chatTemplate empty if it has none */
     public record Facts(
             String architecture,
@@ -47,7 +59,21 @@ public record ModelFiles(
 
     /** The weights first. */
     public List<FileEntry> all() {
-        return projector == null ? List.of(weights) : List.of(weights, projector);
+        return Stream.concat(Stream.of(weights), besideWeights().stream()).toList();
+    }
+
+    public List<FileEntry> besideWeights() {
+        return Stream.concat(Stream.ofNullable(projector), overlays.all().stream())
+                .toList();
+    }
+
+    public ModelFiles with(Overlays others) {
+        return new ModelFiles(weights, projector, facts, origins, shares, others);
+    }
+
+    /** As {@link Overlays#identity}. */
+    public Hash256 identity() {
+        return overlays.identity(root());
     }
 
     public long size() {
@@ -70,10 +96,11 @@ public record ModelFiles(
         return origins.size() == 1 ? origins.getFirst().address : null;
     }
 
+    /** The overlays are left to {@link ModelEntry}. */
     void write(ByteWriter out) {
         Fields.putList(
                 out,
-                all(),
+                with(Overlays.NONE).all(),
                 file -> out.putHash(file.infoHash())
                         .putHash(file.piecesRoot())
                         .putText(file.name())

@@ -9,6 +9,7 @@ import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 
 /**
  * A model that the swarm has, loaded or not.
@@ -29,8 +30,22 @@ public record SwarmModel(
         @Nullable ModelFacts facts,
         Instant modified,
         boolean kept,
-        String source)
+        String source,
+        Overlays overlays)
         implements ModelName.Named {
+    /** One without overlays. */
+    public SwarmModel(
+            String file,
+            ModelPreset preset,
+            Frame.@Nullable FileEntry weights,
+            Frame.@Nullable FileEntry projector,
+            @Nullable ModelFacts facts,
+            Instant modified,
+            boolean kept,
+            String source) {
+        this(file, preset, weights, projector, facts, modified, kept, source, Overlays.NONE);
+    }
+
     /** One that is no copy. */
     public SwarmModel(
             String file,

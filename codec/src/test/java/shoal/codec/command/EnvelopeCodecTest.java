@@ -21,6 +21,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Urgency;
 import tools.jackson.databind.json.JsonMapper;
@@ -119,6 +121,17 @@ class EnvelopeCodecTest {
                 new Command.LoadShard(0, null, null, null),
                 new Command.LoadShard(1, null, null, HASH, 5L << 40),
                 new Command.LoadShard(1, null, null, HASH, 0, null, Urgency.SPARE),
+                new Command.LoadShard(
+                        1,
+                        null,
+                        null,
+                        HASH,
+                        0,
+                        null,
+                        Urgency.NOW,
+                        new Overlays(
+                                new Frame.FileEntry(HASH, HASH, "a.gguf", 7),
+                                new Frame.FileEntry(HASH, HASH, "d.gguf", 9))),
                 new Command.UnloadShard(2),
                 new Command.UnloadShard(2, new LayerRange(1, 3), HASH),
                 new Command.ListFiles(),

@@ -2,12 +2,14 @@ package shoal.codec.models;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +24,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 
 final class ModelListTest {
     private static final ModelPreset SECRET =
@@ -210,5 +213,24 @@ final class ModelListTest {
     private static DiskReport disk(Hash256 root, int pieces, int held) {
         return new DiskReport(
                 0, 0, List.of(new DiskReport.Held(root, Bitfield.none(pieces).with(held), 0, 0, 0, 0, "")), List.of());
+    }
+
+    /** An older machine drops the bytes after the fields that it knows, and passes the rest on. */
+    @Test
+    void anOlderMachineKeepsTheWeightsOfAnAdaptedModelButDoesNotAnswerForIt() {
+        var overlays = new Overlays(files(3).weights(), null);
+        ModelEntry adapted = ModelEntry.of("tuned", 1, "base", ModelPreset.NONE, files(2).with(overlays));
+        assertEquals(adapted, ModelEntry.parse(adapted.toBytes()));
+        assertNotEquals(files(2).root(), adapted.files().identity());
+
+        int known =
+                ModelEntry.of("tuned", 1, "base", ModelPreset.NONE, files(2)).toBytes().length;
+        ModelEntry relayed = ModelEntry.parse(Arrays.copyOf(adapted.toBytes(), known));
+        assertTrue(relayed.withheld());
+        assertEquals(files(2), relayed.files());
+        assertEquals(
+                List.of(adapted), with(with(ModelList.EMPTY, relayed), adapted).entries());
+        assertEquals(
+                List.of(adapted), with(with(ModelList.EMPTY, adapted), relayed).entries());
     }
 }

@@ -53,6 +53,9 @@ record CheckpointConfig(
         } else if (isGranite4) {
             GraniteParts.writeDense(keys, text);
         }
+        if (family.has(CheckpointFamily.Trait.UNROTATED_LAYERS)) {
+            requireEveryFourthUnrotated(text);
+        }
         if (text.get("final_logit_softcapping").isPresent()) {
             keys.putFloat(
                     "final_logit_softcapping",
@@ -133,6 +136,19 @@ record CheckpointConfig(
         }
         if (text.get("use_bidirectional_attention").flag(false)) {
             throw text.get("use_bidirectional_attention").unsupported("only causal attention");
+        }
+    }
+
+    private static void requireEveryFourthUnrotated(JsonValue text) {
+        List<JsonValue> rotates = text.get("no_rope_layers").elements();
+        JsonValue interval = text.get("no_rope_layer_interval");
+        if (rotates.isEmpty() && interval.integer(1, Integer.MAX_VALUE, 4) != 4) {
+            throw interval.unsupported("only 4");
+        }
+        for (int layer = 0; layer < rotates.size(); layer++) {
+            if ((rotates.get(layer).integer(0, 1) == 0) != (layer % 4 == 3)) {
+                throw rotates.get(layer).unsupported("0 in every fourth layer, and 1 in the others");
+            }
         }
     }
 

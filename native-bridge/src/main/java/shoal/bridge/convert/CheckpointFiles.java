@@ -79,7 +79,7 @@ final class CheckpointFiles {
 
     private static String whyNoWeights(Collection<String> names) {
         if (any(names, "adapter_(config\\.json|model\\..*)|adapters\\.safetensors")) {
-            return "this is a LoRA adapter, not a whole model. Merge it into its base model (PEFT's merge_and_unload), or use a merged release.";
+            return "this is a LoRA adapter, not a whole model. Give it to the model that it was trained on: shoal cp MODEL NAME --adapter FOLDER";
         }
         if (any(names, "model-[0-9]+-of-[0-9]+\\.safetensors")) {
             return INDEX + " is missing. Download it with the parts that it lists.";

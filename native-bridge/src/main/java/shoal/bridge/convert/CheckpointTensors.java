@@ -26,7 +26,7 @@ final class CheckpointTensors implements ModelWriter.Source {
 
     /** Wrappers add these: the causal LM class, the multimodal class in either order, BERT's task classes, DDP, PEFT, Lightning and TRL. */
     private static final Pattern PREFIX = Pattern.compile(
-            "^(?:(?:model|language_model|bert|module|base_model|_forward_module|pretrained_model)\\.){1,8}");
+            "^(?:(?:model|language_model|text_model|bert|module|base_model|_forward_module|pretrained_model)\\.){1,8}");
 
     /** torch.compile, FSDP and activation checkpointing wrap single layers too. */
     private static final Pattern WRAPPER =
@@ -96,7 +96,7 @@ final class CheckpointTensors implements ModelWriter.Source {
                 || bare.endsWith("rotary_emb.inv_freq");
     }
 
-    private static String bare(String name) {
+    static String bare(String name) {
         return PREFIX.matcher(WRAPPER.matcher(name).replaceAll("")).replaceFirst("");
     }
 
@@ -132,13 +132,15 @@ final class CheckpointTensors implements ModelWriter.Source {
 
     void claim(String to, String from, Transform transform, long... shape) {
         Safetensors.Tensor stored = take(from, shape);
-        // Interleaved rows 2i and 2i + 1 of a head are the stored rows i and i + headSize / 2.
         Order order = transform == Transform.INTERLEAVE_HEAD_HALVES
-                ? new Order(
-                        valuesOf(stored) / shape[0],
-                        row -> row - row % headSize + row % headSize / 2 + row % 2 * (headSize / 2))
+                ? new Order(valuesOf(stored) / shape[0], row -> storedRow(row, headSize))
                 : new Order(valuesOf(stored), run -> run);
         mappings.put(to, new Mapping(List.of(stored), stored.shape(), transform, order));
+    }
+
+    /** Interleaved rows 2i and 2i + 1 of a head are the stored rows i and i + headSize / 2. */
+    static long storedRow(long row, int headSize) {
+        return row - row % headSize + row % headSize / 2 + row % 2 * (headSize / 2);
     }
 
     void claimWeight(String to, String from, long... shape) {

@@ -44,6 +44,9 @@ record DecoderCheckpoint(CheckpointFolder folder, CheckpointConfig config) imple
         }
         claimNorm(tensors, "output_norm", "norm", model.hidden());
 
+        if (config.family().has(Trait.IDEFICS_VISION)) {
+            ProjectorConverter.PARTS.forEach(tensors::drop);
+        }
         tensors.requireAllClaimed(config.family().title());
         return tensors;
     }

@@ -1,12 +1,16 @@
 package shoal.bridge.generate;
 
+import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
@@ -27,11 +31,19 @@ public final class HeaderCheck {
      * @throws MalformedException as {@link Architectures#open}
      */
     public static void require(ModelFile sparse) {
+        build(new Unread(sparse));
+    }
+
+    /** The same for the model with these overlays. */
+    public static void require(ModelFile sparse, List<Path> overlays) throws IOException {
+        build(OverlaidModel.of(sparse, overlays).over(new Unread(sparse)));
+    }
+
+    private static void build(TensorSource unread) {
         var settings = new KernelSettings(KernelSettings.CPU, 1);
-        var all = new LayerRange(0, Architectures.config(sparse.header()).layers() - 1);
+        var all = new LayerRange(0, Architectures.config(unread.header()).layers() - 1);
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
-            Architectures.open(new Unread(sparse), all, StageSettings.of(kernels))
-                    .close();
+            Architectures.open(unread, all, StageSettings.of(kernels)).close();
         }
     }
 

@@ -1,5 +1,6 @@
 package shoal.bridge.kernel;
 
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.IntUnaryOperator;
 import java.util.function.UnaryOperator;
@@ -53,6 +54,7 @@ public sealed interface ProductOp extends Op.Described {
      * @param gate null if there is no gating, or if up has each expert's gate rows before its own
      * @param gating null for squared ReLU without a gate
      * @param limit bounds the gate from above and the other factor on both sides; infinite for none
+     * @param gateScales multiply the products of each expert's gate, as upScales those of its up; null for none
      */
     record Mixture(
             Slot in,
@@ -62,8 +64,31 @@ public sealed interface ProductOp extends Op.Described {
             PreparedWeights down,
             Op.@Nullable Gating gating,
             float limit,
-            Slot out)
+            Slot out,
+            float @Nullable [] gateScales,
+            float @Nullable [] upScales)
             implements ProductOp {
+        public Mixture(
+                Slot in,
+                Slot choices,
+                @Nullable PreparedWeights gate,
+                PreparedWeights up,
+                PreparedWeights down,
+                Op.@Nullable Gating gating,
+                float limit,
+                Slot out) {
+            this(in, choices, gate, up, down, gating, limit, out, null, null);
+        }
+
+        public boolean isScaled() {
+            return gateScales != null || upScales != null;
+        }
+
+        @Override
+        public List<float @Nullable []> vectors() {
+            return Arrays.asList(gateScales, upScales);
+        }
+
         public int experts() {
             return down.rows() / out.width();
         }
@@ -92,7 +117,9 @@ public sealed interface ProductOp extends Op.Described {
                     weights.apply(down),
                     gating,
                     limit,
-                    out);
+                    out,
+                    gateScales,
+                    upScales);
         }
     }
 }

@@ -38,7 +38,10 @@ public enum FileType {
     IQ2_XS(20, GgmlType.IQ2_XS),
     IQ2_XXS(19, GgmlType.IQ2_XXS),
     IQ1_M(31, GgmlType.IQ1_M),
-    IQ1_S(24, GgmlType.IQ1_S);
+    IQ1_S(24, GgmlType.IQ1_S),
+    NVFP4(39, GgmlType.NVFP4),
+    Q2_0(41, GgmlType.Q2_0),
+    Q1_0(40, GgmlType.Q1_0);
 
     private final int id;
     private final GgmlType most;

@@ -41,7 +41,7 @@ final class Mixture {
         this.type = type;
         this.pure = pure;
         List<TensorInfo> tensors = model.tensors();
-        String architecture = model.architecture();
+        String architecture = model.requiredText("general.architecture"); // It may be an adapter or a projector.
         int layers = model.intValue(architecture + ".block_count", 0);
         int heads = ofFirstLayer(model, architecture + ".attention.head_count", 1);
         int kvHeads = ofFirstLayer(model, architecture + ".attention.head_count_kv", heads);
@@ -70,7 +70,7 @@ final class Mixture {
         return name.endsWith("weight")
                 && dimensionCount(tensor) >= 2
                 && !name.endsWith("_norm.weight")
-                && !name.equals("position_embd.weight")
+                && !name.endsWith("position_embd.weight")
                 && !name.equals("token_types.weight")
                 && !NEVER_QUANTISED.matcher(name).find();
     }
@@ -81,7 +81,8 @@ final class Mixture {
             return tensor.type();
         }
         GgmlType wanted = type.most();
-        if (!pure && wanted.blockValues() > 1) {
+        // Models of one or two bits are trained so, with their embedding and their output.
+        if (!pure && wanted.blockValues() > 1 && type != FileType.Q1_0 && type != FileType.Q2_0) {
             wanted = rule(tensor, wanted);
         }
         return fitting(wanted, tensor.dimensions().getFirst());
@@ -94,6 +95,7 @@ final class Mixture {
         }
         GgmlType smaller = switch (wanted) {
             case Q2_K, Q3_K, IQ4_XS, IQ3_S, IQ3_XXS, IQ2_S, IQ2_XS, IQ2_XXS, IQ1_M, IQ1_S -> GgmlType.IQ4_NL;
+            case Q2_0, Q1_0, NVFP4 -> GgmlType.Q4_0;
             case Q4_K -> GgmlType.Q5_0;
             case Q5_K -> GgmlType.Q5_1;
             case Q6_K -> GgmlType.Q8_0;

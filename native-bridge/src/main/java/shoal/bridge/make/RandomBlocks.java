@@ -35,6 +35,8 @@ public final class RandomBlocks {
     private static final Map<GgmlType, Scales> SCALES = new EnumMap<>(Map.ofEntries(
             Map.entry(GgmlType.Q8_0, new Scales(0, -1, 0)),
             Map.entry(GgmlType.Q4_0, new Scales(0, -1, 0)),
+            Map.entry(GgmlType.Q2_0, new Scales(0, -1, 0)),
+            Map.entry(GgmlType.Q1_0, new Scales(0, -1, 0)),
             Map.entry(GgmlType.Q5_0, new Scales(0, -1, 0)),
             Map.entry(GgmlType.IQ4_NL, new Scales(0, -1, 0)),
             Map.entry(GgmlType.IQ4_XS, new Scales(0, -1, 0)),
@@ -68,7 +70,7 @@ public final class RandomBlocks {
     public static boolean knows(GgmlType type) {
         return SCALES.containsKey(type)
                 || switch (type) {
-                    case F32, F16, BF16, MXFP4 -> true;
+                    case F32, F16, BF16, MXFP4, NVFP4 -> true;
                     default -> false;
                 };
     }
@@ -98,7 +100,20 @@ public final class RandomBlocks {
                     out.set(ValueLayout.JAVA_BYTE, at, (byte) (exponent - (next() >>> 63)));
                 }
             }
+            case NVFP4 -> fillNvfp4(out, deviation);
             default -> fillScaled(type, out, deviation);
+        }
+    }
+
+    /** Its levels are those of MXFP4. Its scales are 2^-9 or more, and grow by eighths of a power of two from 2^-6 on. */
+    private void fillNvfp4(MemorySegment out, double deviation) {
+        bits(out);
+        double scale = deviation / deviationOf(GgmlType.MXFP4);
+        double code = scale < 0x1p-6 ? scale * 0x1p9 : 8 * (7 + Math.log(scale) / Math.log(2));
+        for (long at = 0; at < out.byteSize(); at += GgmlType.NVFP4.blockBytes()) {
+            for (int run = 0; run < 4; run++) {
+                out.set(ValueLayout.JAVA_BYTE, at + run, (byte) Math.clamp(Math.round(code + uniform(0.5f)), 1, 126));
+            }
         }
     }
 

@@ -60,6 +60,10 @@ public record ModelConfig(
     private static ModelConfig read(Gguf header, boolean summedExperts) {
         String architecture = header.architecture();
         MetadataKeys keys = MetadataKeys.of(header);
+        if (header.metadata().containsKey("prism.hadamard.version")) {
+            throw new MalformedException(
+                    "its weights are rotated (prism.hadamard), which is not supported; use a release without that");
+        }
         int layers = TensorPlaces.layerCount(header);
         int hidden = keys.bounded("embedding_length", null, 1, MAX_HIDDEN);
         int heads = keys.bounded("attention.head_count", null, 1, MAX_HEADS);

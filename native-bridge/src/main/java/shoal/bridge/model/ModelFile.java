@@ -130,6 +130,13 @@ public final class ModelFile implements TensorSource, AutoCloseable {
         }
     }
 
+    /** Maps another whole file, until this one is closed. */
+    TensorSource alsoMap(Path other) throws IOException {
+        String name = String.valueOf(other.getFileName());
+        MemorySegment bytes = map(other, arena);
+        return open(arena, name, List.of(other), List.of(bytes), List.of(GgufReader.read(bytes, name)));
+    }
+
     /**
      * Returns whether the path is neither a file nor a folder. Such a thing cannot be mapped, and a new file would
      * replace it.

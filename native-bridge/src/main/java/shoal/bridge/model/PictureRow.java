@@ -1,5 +1,7 @@
 package shoal.bridge.model;
 
+import shoal.codec.gguf.Gguf;
+
 /** The columns of a token's row in {@link Batch#pictures}. Plain text has zeros in all of them. */
 public final class PictureRow {
     /** 1 for a token of a picture, whose id must be 0. */
@@ -15,4 +17,11 @@ public final class PictureRow {
     public static final int VECTOR = 5;
 
     private PictureRow() {}
+
+    /** Whether a model is the text part of SmolVLM or Idefics 3. Its file calls it a llama, and only its chat template tells. */
+    public static boolean isIdefics(Gguf model) {
+        return model.architecture().equals("llama")
+                && model.text("tokenizer.chat_template") instanceof String template
+                && template.contains("<end_of_utterance>");
+    }
 }

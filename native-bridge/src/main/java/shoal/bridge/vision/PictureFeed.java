@@ -33,15 +33,21 @@ public final class PictureFeed {
     public void rows(int from, int to, Sink sink) {
         int shift = 0;
         int textStart = from;
+        int inPicture = 0; // the span's first token, among those of its picture
         for (int index = 0; index < vectors.size(); index++) {
             PictureSpan span = spans().get(index);
             text(textStart, Math.min(to, span.first()), shift, sink);
             int end = Math.min(to, span.end());
             int step = Math.ceilDiv(RUN_VALUES, width());
             for (int first = Math.max(from, span.first()); first < end; first += step) {
-                sink.accept(first, width(), picture(index, first - span.first(), Math.min(step, end - first), shift));
+                sink.accept(
+                        first,
+                        width(),
+                        picture(index, inPicture + first - span.first(), Math.min(step, end - first), shift));
             }
             textStart = Math.max(from, span.end());
+            inPicture = (inPicture + span.tokens())
+                    % prompt.pictures().get(index).grid().tokens();
             if (hasGridPositions()) { // A picture takes as many rope positions as its longer side has tokens.
                 TokenGrid grid = prompt.pictures().get(index).grid();
                 shift += Math.max(grid.columns(), grid.rows()) - grid.tokens();

@@ -14,7 +14,7 @@ import shoal.codec.gguf.Gguf;
 public record PictureInput(String architecture, @Nullable ProjectorKind kind, int vectorWidth, boolean bidirectional) {
     public static PictureInput of(Gguf model) {
         String family = model.architecture();
-        ProjectorKind kind = ProjectorKind.forModel(family);
+        ProjectorKind kind = ProjectorKind.forModel(model);
         return new PictureInput(
                 family,
                 kind,
@@ -27,7 +27,7 @@ public record PictureInput(String architecture, @Nullable ProjectorKind kind, in
     /** Why a picture is refused while there is no projector. @param remedy how this command is given one */
     public String whyBlind(String remedy) {
         return kind == null
-                ? "Shoal gives no pictures to a " + architecture + " model; use Qwen3-VL, Qwen 3.5 or Gemma 4"
+                ? "Shoal gives no pictures to a " + architecture + " model; use Qwen3-VL, Qwen 3.5, Gemma 4 or SmolVLM"
                 : "the model needs its projector (mmproj) to see pictures; " + remedy;
     }
 

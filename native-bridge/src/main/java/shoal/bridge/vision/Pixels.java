@@ -12,7 +12,6 @@ public record Pixels(int width, int height, byte[] rgb) {
 
     /** The same pixels as Pillow's {@code resize} with {@code BICUBIC} gives, with which the projectors were trained. */
     public Pixels resized(int newWidth, int newHeight) {
-        byte[] narrowed = Bicubic.resample(rgb, height, width, newWidth, CHANNELS);
-        return new Pixels(newWidth, newHeight, Bicubic.resample(narrowed, 1, height, newHeight, newWidth * CHANNELS));
+        return Resampling.BICUBIC.resize(this, newWidth, newHeight);
     }
 }

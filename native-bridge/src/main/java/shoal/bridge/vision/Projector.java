@@ -1,5 +1,7 @@
 package shoal.bridge.vision;
 
+import java.nio.FloatBuffer;
+import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -35,6 +37,11 @@ public final class Projector implements AutoCloseable {
             tower = switch (config.kind()) {
                 case QWEN3VL_MERGER -> new Qwen3VlTower(weights, patchValues);
                 case GEMMA4V -> new Gemma4Tower(weights, patchValues, config.merge() * config.merge());
+                case IDEFICS3 -> {
+                    int perToken = config.merge() * config.merge();
+                    yield new Idefics3Tower(
+                            weights, patchValues, config.maxSide() * config.maxSide() * perToken, perToken);
+                }
             };
             weights.requireAllUsed();
         } catch (RuntimeException failure) {
@@ -68,15 +75,15 @@ public final class Projector implements AutoCloseable {
      * @throws CancellationException once it returns true
      */
     public float[] encode(Pixels pixels, BooleanSupplier cancelled) {
-        int side = config.tokenSide();
-        if (pixels.width() % side != 0
-                || pixels.height() % side != 0
-                || pixels.width() * pixels.height() > Math.max(side * side, config.maxPixels())
-                || Math.max(pixels.width(), pixels.height()) > side * config.maxSide()) {
+        Tiling tiling = config.tiling();
+        if (tiling == null ? !fits(pixels) : !tiling.fits(pixels)) {
             throw new MalformedException("a picture of " + pixels.width() + " × " + pixels.height()
                     + " pixels was not resized for this projector");
         }
-        float[] vectors = new Pass(new Patches(pixels, config.patch(), config.merge()), cancelled).run();
+        float[] vectors = joined((tiling == null ? List.of(pixels) : tiling.tiles(pixels))
+                .stream()
+                        .map(each -> new Pass(new Patches(each, config.patch(), config.merge()), cancelled).run())
+                        .toList());
         for (float value : vectors) {
             if (!Float.isFinite(value)) {
                 throw new MalformedException(
@@ -86,7 +93,24 @@ public final class Projector implements AutoCloseable {
         return vectors;
     }
 
-    /** One picture on its way through the layers. */
+    private boolean fits(Pixels pixels) {
+        int side = config.tokenSide();
+        return pixels.width() % side == 0
+                && pixels.height() % side == 0
+                && pixels.width() * pixels.height() <= Math.max(side * side, config.maxPixels())
+                && Math.max(pixels.width(), pixels.height()) <= side * config.maxSide();
+    }
+
+    private static float[] joined(List<float[]> parts) {
+        if (parts.size() == 1) {
+            return parts.getFirst();
+        }
+        FloatBuffer all = FloatBuffer.allocate(parts.size() * parts.getFirst().length);
+        parts.forEach(all::put);
+        return all.array();
+    }
+
+    /** One picture or tile on its way through the layers. */
     private final class Pass {
         private final HostEncoder encoder = kernels.encoder();
         private final Patches patches;

@@ -1,6 +1,8 @@
 package shoal.bridge.vision;
 
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 
@@ -10,6 +12,7 @@ import shoal.codec.gguf.Gguf;
  * @param patch pixels along a side of a patch
  * @param merge patches along a side of a token
  * @param maxSide tokens along a side of a picture
+ * @param tiling null where a picture is read whole
  */
 public record ProjectorConfig(
         ProjectorKind kind,
@@ -19,7 +22,8 @@ public record ProjectorConfig(
         int minPixels,
         int maxPixels,
         int maxSide,
-        boolean hasAudio) {
+        boolean hasAudio,
+        @Nullable Tiling tiling) {
     /** Of one picture, whatever a file allows. */
     public static final int MAX_TOKENS = 4096;
 
@@ -27,10 +31,30 @@ public record ProjectorConfig(
 
     private static final String KEYS = "clip.vision.";
     private static final int MAX_TOKEN_SIDE = 64;
+    private static final int MAX_TILE_SIDE = 512;
+
+    /** Along a side: vocabularies have marks for so many. */
+    private static final int MAX_TILES = 6;
+
+    /** For pictures that are read whole. */
+    public ProjectorConfig(
+            ProjectorKind kind,
+            int patch,
+            int merge,
+            int vectorWidth,
+            int minPixels,
+            int maxPixels,
+            int maxSide,
+            boolean hasAudio) {
+        this(kind, patch, merge, vectorWidth, minPixels, maxPixels, maxSide, hasAudio, null);
+    }
 
     /** @throws MalformedException if the file is no projector that Shoal runs */
     public static ProjectorConfig of(Gguf header) {
         ProjectorKind kind = kind(header);
+        if (kind == ProjectorKind.IDEFICS3) {
+            return ofTiles(header);
+        }
         boolean qwen = kind == ProjectorKind.QWEN3VL_MERGER;
         int merge = qwen ? 2 : number(header, "projector.scale_factor", 3, 4);
         int patch = number(header, "patch_size", 0, MAX_TOKEN_SIDE / merge);
@@ -56,6 +80,28 @@ public record ProjectorConfig(
                 header.booleanValue("clip.has_audio_encoder", false));
     }
 
+    private static ProjectorConfig ofTiles(Gguf header) {
+        int merge = number(header, "projector.scale_factor", 2, 4);
+        int patch = number(header, "patch_size", 0, MAX_TOKEN_SIDE / merge);
+        int side = number(header, "image_size", 0, MAX_TILE_SIDE);
+        if (side / patch == 0 || side / patch % merge != 0) {
+            throw new MalformedException(
+                    "a tile of " + side + " pixels has no whole tokens; download the projector again");
+        }
+        int most = Math.ceilDiv(number(header, "preproc_image_size", 4 * side, MAX_TILES * side), side);
+        var tiling = new Tiling(side, side / patch / merge, most);
+        return new ProjectorConfig(
+                ProjectorKind.IDEFICS3,
+                patch,
+                merge,
+                number(header, "projection_dim", 0, 1 << 14),
+                side * side,
+                side * side,
+                tiling.tokenSide(),
+                false,
+                tiling);
+    }
+
     private static ProjectorKind kind(Gguf header) {
         if (!"clip".equals(header.text("general.architecture"))) {
             throw new MalformedException(
@@ -70,7 +116,7 @@ public record ProjectorConfig(
                 .orElseThrow(
                         () -> new MalformedException(
                                 (type == null ? "it has no vision encoder" : "its type is " + type)
-                                        + ", and Shoal runs qwen3vl_merger (Qwen3-VL, Qwen 3.5) and gemma4v (Gemma 4); use one of these models for pictures"));
+                                        + ", and Shoal runs qwen3vl_merger (Qwen3-VL, Qwen 3.5), gemma4v (Gemma 4) and idefics3 (SmolVLM); use one of these models for pictures"));
     }
 
     /** @param absent 0 for a key that must be there */
@@ -88,7 +134,19 @@ public record ProjectorConfig(
         return patch * merge;
     }
 
-    /** The tokens for a picture of this size. @param maxTokens a lower limit than the projector's, or 0 */
+    /** A picture of this size as the projector takes it. @param maxTokens as for {@link #grid} */
+    public Picture picture(Hash256 file, int width, int height, int maxTokens) {
+        return tiling == null
+                ? new Picture(file, grid(width, height, maxTokens))
+                : tiling.picture(file, width, height, maxTokens);
+    }
+
+    /** What {@link Projector#encode} takes for that picture. */
+    public Pixels resize(Pixels pixels, Picture picture) {
+        return tiling == null ? resize(pixels, picture.grid()) : tiling.cut(pixels, picture.tiles());
+    }
+
+    /** The tokens for a picture of this size that is read whole. @param maxTokens a lower limit than the projector's, or 0 */
     public TokenGrid grid(int width, int height, int maxTokens) {
         double side = tokenSide();
         double most = maxTokens == 0 ? maxPixels : Math.min(maxPixels, maxTokens * side * side);

@@ -2,11 +2,14 @@ package shoal.bridge.vision;
 
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.PictureRow;
+import shoal.codec.gguf.Gguf;
 
 /** The projectors that run, and how their text models take a picture. */
 public enum ProjectorKind {
     QWEN3VL_MERGER("<|vision_start|>", "<|vision_end|>"),
-    GEMMA4V("<|image>", "<image|>");
+    GEMMA4V("<|image>", "<image|>"),
+    IDEFICS3("<fake_token_around_image>", "<fake_token_around_image>");
 
     /** The tokens before and after a picture. */
     final String begin;
@@ -19,11 +22,11 @@ public enum ProjectorKind {
     }
 
     /** Null for a family that cannot see. */
-    static @Nullable ProjectorKind forModel(String architecture) {
-        return switch (architecture) {
+    static @Nullable ProjectorKind forModel(Gguf model) {
+        return switch (model.architecture()) {
             case "qwen3vl", "qwen3vlmoe", "qwen35", "qwen35moe" -> QWEN3VL_MERGER;
             case "gemma4" -> GEMMA4V;
-            default -> null;
+            default -> PictureRow.isIdefics(model) ? IDEFICS3 : null;
         };
     }
 

@@ -54,6 +54,10 @@ final class VisionWeights {
         return file.header().tensor(name) != null;
     }
 
+    long columns(String name) {
+        return file.header().requiredTensor(name).dimension(0);
+    }
+
     /** A matrix with any number of rows. */
     HostWeights table(String name, int columns) {
         return matrix(

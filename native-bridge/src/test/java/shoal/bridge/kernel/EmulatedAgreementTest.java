@@ -116,11 +116,15 @@ class EmulatedAgreementTest {
         int[] heights = {1, 4, 7, 17, 22, 36, 3};
         int turn = 0;
         for (GgmlType type : new TreeSet<>(new ScalarOperations().types())) {
+            if (type == GgmlType.NVFP4) {
+                continue; // It has only the plain loops.
+            }
             // The longest rows take bands in every type.
             int[] widths = type.blockValues() == 256
                     ? new int[] {256, 768, 2304}
                     : type.blockValues() > 1 ? new int[] {32, 128, 256, 544, 2144} : new int[] {1, 17, 259};
-            for (int columns : widths) {
+            for (int width : widths) {
+                int columns = Math.ceilDiv(width, type.blockValues()) * type.blockValues();
                 // Rows, bands and each size of a tile, with and without a last token.
                 for (int tokens : new int[] {1, 2, 3, 4, 5, 6, 8, 9, 12, 13}) {
                     int rows = heights[turn++ % heights.length];

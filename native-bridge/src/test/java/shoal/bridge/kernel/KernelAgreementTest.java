@@ -515,7 +515,7 @@ class KernelAgreementTest {
             short half = Float.floatToFloat16(scale);
             switch (type) {
                 case F32 -> segment.set(ValueLayout.JAVA_FLOAT_UNALIGNED, at, scale);
-                case F16, Q8_0, Q4_0 -> segment.set(SHORT, at, half);
+                case F16, Q8_0, Q4_0, Q2_0, Q1_0 -> segment.set(SHORT, at, half);
                 case BF16 -> segment.set(SHORT, at, (short) (Float.floatToRawIntBits(scale) >>> 16));
                 case Q4_1, Q5_1, Q4_K, Q5_K -> {
                     segment.set(SHORT, at, half);
@@ -528,6 +528,7 @@ class KernelAgreementTest {
                 }
                 case Q3_K -> segment.set(SHORT, at + 108, half);
                 case Q6_K -> segment.set(SHORT, at + 208, half);
+                case NVFP4 -> segment.set(ValueLayout.JAVA_INT_UNALIGNED, at, random.nextInt() & 0x1f1f_1f1f);
                 case MXFP4 -> segment.set(ValueLayout.JAVA_BYTE, at, (byte) (120 + random.nextInt(8)));
                 default -> new CodedBlocks(type).setOuterScale(segment, at, half);
             }

@@ -49,7 +49,9 @@ class NativeAgreementTest {
         List<Arguments> all = new ArrayList<>();
         for (InstructionSet level : levels()) {
             for (GgmlType type : new TreeSet<>(SCALAR.types())) {
-                all.add(Arguments.of(level, type));
+                if (type != GgmlType.NVFP4) { // It has only the plain loops.
+                    all.add(Arguments.of(level, type));
+                }
             }
         }
         return all;
@@ -94,7 +96,10 @@ class NativeAgreementTest {
                 : block > 1
                         ? new int[] {32, 64, 128, 160, 256, 480, 512, 544, 896, 1056}
                         : new int[] {1, 15, 16, 17, 33, 100, 259};
-        for (int columns : widths) {
+        for (int columns : Arrays.stream(widths)
+                .map(width -> Math.ceilDiv(width, block) * block)
+                .distinct()
+                .toArray()) {
             for (int rows : coded ? new int[] {1, 35} : new int[] {1, 4, 16, 17, 35}) {
                 for (int tokens : coded ? new int[] {1, 2, 9} : TOKENS) {
                     try (Arena arena = Arena.ofConfined()) {

@@ -11,6 +11,7 @@ import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.PreparedWeights;
+import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 
@@ -42,7 +43,10 @@ public final class DeviceKernels implements Kernels {
             GgmlType.IQ2_XXS,
             GgmlType.IQ1_M,
             GgmlType.IQ1_S,
-            GgmlType.MXFP4));
+            GgmlType.MXFP4,
+            GgmlType.NVFP4,
+            GgmlType.Q2_0,
+            GgmlType.Q1_0));
 
     private static final long COPIED_BYTES = 256 << 20;
     private static final long COPIED_BY_CPU = 32 << 20;
@@ -69,6 +73,9 @@ public final class DeviceKernels implements Kernels {
 
     @Override
     public String lacks(StageProgram program) {
+        if (program.body().stream().anyMatch(op -> op instanceof ProductOp.Mixture each && each.isScaled())) {
+            return "the scales of single experts";
+        }
         return program.needsWholeTexts() ? "the operations of encoders" : "";
     }
 

@@ -29,21 +29,29 @@ final class HybridCheck {
         }
         try (Arena arena = Arena.ofConfined()) {
             for (boolean variant : new boolean[] {false, true}) {
-                hash = 31 * hash + recurrence(operations, values, size, tokens, variant, arena);
+                hash = 31 * hash + recurrence(operations, values, size, tokens, variant, 1, arena);
                 hash = 31 * hash + rows(operations, values, size, tokens, variant, arena);
             }
+            hash = 31 * hash + recurrence(operations, values, size, tokens, true, size, arena);
         }
         return hash;
     }
 
     private static int recurrence(
-            HostOperations operations, float[] values, int size, int tokens, boolean deltaRule, Arena arena) {
+            HostOperations operations,
+            float[] values,
+            int size,
+            int tokens,
+            boolean deltaRule,
+            int decays,
+            Arena arena) {
         var key = new Slot(0, "key", size);
         var value = new Slot(1, "value", 2 * size);
         var rate = new Slot(2, "rate", 2);
-        var op = new CacheOp.Recurrence(0, key, key, value, rate, rate, size, false, deltaRule, value);
+        var op = new CacheOp.Recurrence(
+                0, key, key, value, new Slot(3, "decay", 2 * decays), rate, size, false, deltaRule, value);
         // Short keys keep the state finite.
-        float[] small = new float[tokens * size];
+        float[] small = new float[2 * tokens * size];
         for (int i = 0; i < small.length; i++) {
             small[i] = values[i + 1] / size;
         }

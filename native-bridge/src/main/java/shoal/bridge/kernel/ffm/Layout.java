@@ -9,23 +9,28 @@ public enum Layout {
     /** For small batches. */
     BANDS,
     /** For prompts. */
-    PANELS;
+    PANELS,
+    /** Takes the place of the first two for weights of one or two bits. */
+    BITS;
 
     /** As in activations.h. */
     private static final int MOST_BAND_TOKENS = 32;
 
     /** The fastest one. ADR 57 has the measurements. */
     public static Layout of(InstructionSet level, GgmlType type, int columns, int tokens) {
-        // AVX-512 unpacks a row once for four tokens, in registers twice as wide as those of its bands.
-        if (tokens <= (level == InstructionSet.AVX512VNNI ? 4 : mostForRows(type, columns))) {
-            return ROWS;
-        }
         // The limits were measured with AVX2. Where bytes are multiplied in one step, panels should win sooner.
         int most = switch (level) {
             case AVX2 -> MOST_BAND_TOKENS;
             case AVX512VNNI -> 6;
             case AVXVNNI, NEON, I8MM -> 8;
         };
+        if (type == GgmlType.Q1_0 || type == GgmlType.Q2_0) {
+            return tokens <= most ? BITS : PANELS;
+        }
+        // AVX-512 unpacks a row once for four tokens, in registers twice as wide as those of its bands.
+        if (tokens <= (level == InstructionSet.AVX512VNNI ? 4 : mostForRows(type, columns))) {
+            return ROWS;
+        }
         return tokens <= Math.min(most, mostForBands(type, columns)) ? BANDS : PANELS;
     }
 

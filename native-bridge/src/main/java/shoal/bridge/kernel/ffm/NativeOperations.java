@@ -51,7 +51,9 @@ public final class NativeOperations implements HostOperations {
             GgmlType.IQ2_XXS,
             GgmlType.IQ1_M,
             GgmlType.IQ1_S,
-            GgmlType.MXFP4);
+            GgmlType.MXFP4,
+            GgmlType.Q2_0,
+            GgmlType.Q1_0);
 
     /**
      * A call is limited to about a millisecond, since it blocks the garbage collector. The limits count bytes of

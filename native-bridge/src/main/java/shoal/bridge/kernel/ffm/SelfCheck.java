@@ -40,7 +40,7 @@ final class SelfCheck {
     private static final int COLUMNS = 768;
     private static final int ELEMENTS = 39;
     private static final int ELEMENTS_ANSWER = 0x1f43_7c4b;
-    private static final int HYBRID_ANSWER = 0x7c5c_267e;
+    private static final int HYBRID_ANSWER = 0x94b7_5996;
 
     private final HostOperations operations;
     private final ComputePool pool;
@@ -109,6 +109,8 @@ final class SelfCheck {
             case IQ1_M -> 0x4022_cb3c;
             case IQ1_S -> 0xa78a_a145;
             case MXFP4 -> 0x8b76_94e5;
+            case Q2_0 -> 0x1306_1132;
+            case Q1_0 -> 0x964a_e77c;
             default -> throw new IllegalArgumentException(type + " has no answer");
         };
     }
@@ -122,7 +124,9 @@ final class SelfCheck {
     }
 
     private int products(GgmlType type) {
-        int columns = type.blockValues() == 256 ? COLUMNS : type.blockValues() > 1 ? 34 * 32 : 35;
+        int columns = type.blockValues() == 256
+                ? COLUMNS
+                : type.blockValues() > 1 ? Math.ceilDiv(34 * 32, type.blockValues()) * type.blockValues() : 35;
         var weights = new HostWeights(type, ROWS, columns, blocks(type, ROWS * columns));
         int hash = 0;
         for (int tokens : TOKENS) {

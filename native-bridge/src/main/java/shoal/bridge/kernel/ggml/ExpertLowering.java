@@ -71,7 +71,7 @@ final class ExpertLowering {
         Tensor in = graph.read(op.in(), op.in().width());
         Tensor up = product(new Op.Linear(op.up(), null), op.experts(), in, choices);
         if (op.gating() == null) {
-            return tensors.apply(Fn.SQR, tensors.apply(Fn.RELU, up));
+            return tensors.apply(Fn.SQR, tensors.apply(Fn.RELU, scaled(up, op.upScales(), choices.experts())));
         }
         Tensor gate;
         if (op.gate() == null) {
@@ -81,6 +81,8 @@ final class ExpertLowering {
         } else {
             gate = product(new Op.Linear(op.gate(), null), op.experts(), in, choices);
         }
+        gate = scaled(gate, op.gateScales(), choices.experts());
+        up = scaled(up, op.upScales(), choices.experts());
         return Float.isFinite(op.limit())
                 ? tensors.gate(
                         tensors.clamp(gate, -Float.MAX_VALUE, op.limit()),
@@ -108,14 +110,19 @@ final class ExpertLowering {
                     tensors.apply(Fn.CLAMP, tensors.sumRows(weights), LEAST_SUM, Float.POSITIVE_INFINITY));
         }
         weights = tensors.linear(tensors.reshape(weights, 1, used, graph.rows()), rule.scale(), 0);
-        if (rule.expertScales() instanceof float[] scales) {
-            weights = tensors.apply(
-                    Fn.MUL,
-                    weights,
-                    pick(tensors.repeat(graph.weights.numbers(scales, scales.length), scores.shape()), experts));
-        }
+        weights = scaled(weights, rule.expertScales(), experts);
         graph.roots.add(weights);
         return new Choices(experts, weights);
+    }
+
+    /** Multiplies the values of each chosen expert by that expert's scale, if there are scales. */
+    private Tensor scaled(Tensor values, float @Nullable [] scales, Tensor experts) {
+        if (scales == null) {
+            return values;
+        }
+        Tensor all = tensors.repeat(
+                graph.weights.numbers(scales, scales.length), Tensors.shape(scales.length, graph.rows()));
+        return tensors.apply(Fn.MUL, values, pick(all, experts));
     }
 
     private Tensor fromTable(float[] table, int used, HostRows ids) {

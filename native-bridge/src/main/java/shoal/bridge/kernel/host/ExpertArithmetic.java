@@ -39,7 +39,9 @@ final class ExpertArithmetic {
         int size = rows * layer.width();
         float[] changed = inner.change();
         pool.ranges(
-                size, pool.pieces(8L * size), (from, to) -> layer.activate(operations, changed, up.values(), from, to));
+                size,
+                pool.pieces(8L * size),
+                (from, to) -> layer.activate(operations, expert, changed, up.values(), from, to));
         HostBuffer down = downs.of(in.width());
         products.multiply(List.of(product(layer.down(), expert * in.width(), down)), inner, rows);
         return down.values();

@@ -10,13 +10,28 @@ import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.ProductOp;
 
 /** The stacked experts of one layer. Gate and up are the same matrix where a file fuses them. */
-record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op.@Nullable Gating gating, float limit) {
+record ExpertLayer(
+        int experts,
+        Op.Linear gate,
+        Op.Linear up,
+        Op.Linear down,
+        Op.@Nullable Gating gating,
+        float limit,
+        float @Nullable [] gateScales,
+        float @Nullable [] upScales) {
     /** Null for any other operation. */
     static @Nullable ExpertLayer of(Op op) {
         return switch (op) {
             case Op.Experts each ->
                 new ExpertLayer(
-                        each.experts(), each.gate(), each.up(), each.down(), each.gating(), Float.POSITIVE_INFINITY);
+                        each.experts(),
+                        each.gate(),
+                        each.up(),
+                        each.down(),
+                        each.gating(),
+                        Float.POSITIVE_INFINITY,
+                        null,
+                        null);
             case ProductOp.Mixture each ->
                 new ExpertLayer(
                         each.experts(),
@@ -24,7 +39,9 @@ record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op
                         new Op.Linear(each.up(), null),
                         new Op.Linear(each.down(), null),
                         each.gating(),
-                        each.limit());
+                        each.limit(),
+                        each.gating() == null ? each.upScales() : each.gateScales(),
+                        each.gating() == null ? null : each.upScales());
             default -> null;
         };
     }
@@ -60,7 +77,9 @@ record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op
     }
 
     /** Makes inner values from..to-1 of the gates, in their place. It may change the ups, and reads them only with gating. */
-    void activate(HostOperations operations, float[] gates, float[] ups, int from, int to) {
+    void activate(HostOperations operations, int expert, float[] gates, float[] ups, int from, int to) {
+        scale(gateScales, expert, gates, from, to);
+        scale(upScales, expert, ups, from, to);
         if (gating == null) {
             operations.map(ElementMap.SQUARED_RELU, 0, 0, gates, from, to);
             return;
@@ -72,9 +91,27 @@ record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op
         operations.gate(gates, ups, gating, from, to);
     }
 
+    private static void scale(float @Nullable [] scales, int expert, float[] values, int from, int to) {
+        for (int i = from; scales != null && i < to; i++) {
+            values[i] *= scales[expert];
+        }
+    }
+
     /** A layer of this one paged expert. */
     ExpertLayer only(ExpertPaging.Resident expert) {
-        return new ExpertLayer(1, only(gate, expert), only(up, expert), only(down, expert), gating, limit);
+        return new ExpertLayer(
+                1,
+                only(gate, expert),
+                only(up, expert),
+                only(down, expert),
+                gating,
+                limit,
+                only(gateScales, expert),
+                only(upScales, expert));
+    }
+
+    private static float @Nullable [] only(float @Nullable [] scales, ExpertPaging.Resident expert) {
+        return scales == null ? null : new float[] {scales[expert.expert()]};
     }
 
     private Op.Linear only(Op.Linear stacked, ExpertPaging.Resident expert) {

@@ -125,7 +125,8 @@ final class FusedExperts {
         }
         for (int t = 0; t < expert.tokens(); t++) {
             int row = t * expert.gate().width();
-            layer.activate(operations, expert.gate().values(), expert.up().values(), row + from, row + to);
+            layer.activate(
+                    operations, number, expert.gate().values(), expert.up().values(), row + from, row + to);
         }
     }
 

@@ -36,7 +36,10 @@ public final class ScalarOperations implements HostOperations {
                 new Q6_K(),
                 new IQ4_NL(),
                 new IQ4_XS(),
-                new MXFP4())) {
+                new MXFP4(),
+                new NVFP4(),
+                new FewBits(GgmlType.Q2_0),
+                new FewBits(GgmlType.Q1_0))) {
             TYPES.put(dequantizer.type(), dequantizer);
         }
         for (GgmlType type : CodedBlocks.TYPES) {

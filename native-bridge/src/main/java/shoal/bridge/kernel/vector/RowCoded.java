@@ -33,7 +33,7 @@ record RowCoded(UnpackCoded unpacker) implements RowLoop {
         }
     }
 
-    private static void multiplyParts(short[] levels, int parts, short[] others, int other, short[] products) {
+    static void multiplyParts(short[] levels, int parts, short[] others, int other, short[] products) {
         for (int part = 0; part < parts; part++) {
             for (int lane = 0; lane < PRODUCTS; lane += LEVEL_WIDTH) {
                 int at = part * HostBuffer.BLOCK + lane;

@@ -5,6 +5,7 @@ import static shoal.bridge.kernel.vector.Lanes.GROUPS;
 import static shoal.bridge.kernel.vector.Lanes.WIDTH;
 
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import jdk.incubator.vector.FloatVector;
@@ -18,6 +19,7 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostOperations;
 import shoal.bridge.kernel.host.HostWeights;
 import shoal.bridge.kernel.scalar.CodedBlocks;
+import shoal.bridge.kernel.scalar.FewBits;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
 
@@ -46,6 +48,10 @@ public final class VectorOperations implements HostOperations {
         kernels.put(GgmlType.IQ4_NL, new BlockKernel(new UnpackIQ4_NL(), new RowIQ4_NL()));
         kernels.put(GgmlType.IQ4_XS, new BlockKernel(new UnpackIQ4_XS(), new RowIQ4_XS()));
         kernels.put(GgmlType.MXFP4, new BlockKernel(new UnpackMXFP4(), new RowMXFP4()));
+        for (GgmlType type : List.of(GgmlType.Q2_0, GgmlType.Q1_0)) {
+            var unpacker = new UnpackFewBits(new FewBits(type));
+            kernels.put(type, new BlockKernel(unpacker, unpacker));
+        }
         for (GgmlType type : CodedBlocks.TYPES) {
             var unpacker = new UnpackCoded(new CodedBlocks(type));
             kernels.put(type, new BlockKernel(unpacker, new RowCoded(unpacker)));

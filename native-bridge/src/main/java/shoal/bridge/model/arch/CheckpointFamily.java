@@ -45,7 +45,11 @@ public record CheckpointFamily(
         /** Granite's factors, and its experts in place of the feed-forward block. */
         GRANITE_MIXTURE,
         /** Granite's factors, and the shared expert of a mixture that has no others as the feed-forward block. */
-        GRANITE_4
+        GRANITE_4,
+        /** Every fourth layer does not rotate its queries and keys. */
+        UNROTATED_LAYERS,
+        /** The checkpoint also holds the vision encoder of Idefics 3, which becomes a projector file. */
+        IDEFICS_VISION
     }
 
     /**

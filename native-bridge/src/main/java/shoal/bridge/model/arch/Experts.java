@@ -23,14 +23,10 @@ final class Experts {
     /** Chooses by softmax; with biases where the file has them. */
     static void bySoftmax(Layer layer, Op.Gating gating, boolean normalise) {
         ModelConfig config = layer.config;
-        if (layer.has("ffn_gate_up_exps")) {
-            run(
-                    layer,
-                    layer.input(),
-                    route(layer, layer.input(), Routing.plain(Routing.Score.SOFTMAX, normalise)),
-                    gating,
-                    NO_LIMIT,
-                    layer.delta);
+        float[] downScales = layer.scales("ffn_down_exps", count(config));
+        if (layer.has("ffn_gate_up_exps") || downScales != null) {
+            var rule = new Routing(Routing.Score.SOFTMAX, null, 1, 1, null, normalise, 1f, downScales);
+            run(layer, layer.input(), route(layer, layer.input(), rule), gating, NO_LIMIT, layer.delta);
             return;
         }
         int experts = count(config);
@@ -126,7 +122,7 @@ final class Experts {
                         : null,
                 keys.flag("expert_weights_norm", normalise),
                 keys.positiveUnlessZero("expert_weights_scale", 1f),
-                layer.weights.optionalVector(layer.tensor("ffn_down_exps.scale"), experts));
+                layer.scales("ffn_down_exps", experts));
     }
 
     /** How many first layers choose by the token's id. */
@@ -156,7 +152,9 @@ final class Experts {
                 stacked(layer, "ffn_down_exps", out.width(), width),
                 gating,
                 limit,
-                out));
+                out,
+                layer.scales("ffn_gate_exps", layer.config.experts()),
+                layer.scales("ffn_up_exps", layer.config.experts())));
         return out;
     }
 

@@ -127,13 +127,15 @@ final class Layer extends Scope {
     /** Some files fuse the matrices and keep three biases. */
     private void fusedPart(String name, int all, int firstRow, Slot out) {
         String fusedBias = tensor("attn_qkv.bias");
-        add(new Op.MatMul(
-                weights.matrixRows(tensor("attn_qkv.weight"), all, input.width(), firstRow, out.width()),
+        product(
+                "attn_qkv",
+                all,
+                firstRow,
                 weights.isExpected(fusedBias)
                         ? weights.vectorPart(fusedBias, all, firstRow, out.width())
                         : weights.optionalVector(tensor(name + ".bias"), out.width()),
                 input,
-                out));
+                out);
     }
 
     /** RMS norm over each head of queries and of keys. */

@@ -6,7 +6,10 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelLayout;
+import shoal.bridge.model.PictureRow;
 import shoal.bridge.model.Weights;
 import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
@@ -41,14 +44,35 @@ final class LlamaArchitecture implements Convertible {
                     4_096),
             null);
 
+    private static final CheckpointFamily SMOLVLM = new CheckpointFamily(
+            "SmolVLM",
+            "llama",
+            Map.of("idefics3", "Idefics3ForConditionalGeneration", "smolvlm", "SmolVLMForConditionalGeneration"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(Trait.INTERLEAVED_ROPE, Trait.IDEFICS_VISION),
+            Map.of("max_position_embeddings", 2_048, "num_attention_heads", 32),
+            null);
+
     @Override
     public List<CheckpointFamily> checkpoints() {
-        return List.of(LLAMA, MISTRAL);
+        return List.of(LLAMA, MISTRAL, SMOLVLM);
     }
 
     @Override
     public String name() {
         return "llama";
+    }
+
+    @Override
+    public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
+        ModelLayout plain = Convertible.super.layout(config, keys);
+        return PictureRow.isIdefics(keys.header())
+                ? new ModelLayout.Builder(config)
+                        .attentionEverywhere()
+                        .pictures(1)
+                        .build()
+                : plain;
     }
 
     @Override

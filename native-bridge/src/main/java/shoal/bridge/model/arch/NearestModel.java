@@ -31,7 +31,7 @@ final class NearestModel {
 
     static String advice(String architecture) {
         if (architecture.equals(TensorPlaces.DRAFT_FILE)) {
-            return "This file only drafts for a Gemma 4 model. Pull that model, and Shoal offers its draft file";
+            return "This file only drafts for a Gemma 4 model. Give it to that model: shoal cp MODEL NAME --draft FILE";
         }
         Relative nearest = RELATIVES.stream()
                 .filter(each -> Pattern.compile(each.architectures())

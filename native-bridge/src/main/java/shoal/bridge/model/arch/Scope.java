@@ -6,7 +6,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
@@ -14,6 +16,7 @@ import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
+import shoal.codec.gguf.Overlay;
 
 /**
  * Adds operations to a program, with tensors whose names have one prefix and lack {@code .weight}. A result goes to the slot that is
@@ -79,12 +82,48 @@ class Scope {
 
     /** Multiplies by a matrix, and adds its bias if the file has one. */
     final Slot linear(String name, Slot in, Slot out) {
-        add(new Op.MatMul(
-                weights.matrix(tensor(name + ".weight"), out.width(), in.width()),
-                weights.optionalVector(tensor(name + ".bias"), out.width()),
-                in,
-                out));
+        return product(name, out.width(), 0, weights.optionalVector(tensor(name + ".bias"), out.width()), in, out);
+    }
+
+    /** Multiplies by as many of a matrix's rows as out is wide, and applies the matrix's scale and adapter, if it has any. */
+    final Slot product(String name, int allRows, int firstRow, float @Nullable [] bias, Slot in, Slot out) {
+        PreparedWeights matrix =
+                weights.matrixRows(tensor(name + ".weight"), allRows, in.width(), firstRow, out.width());
+        float[] scale = scales(name, 1);
+        add(new Op.MatMul(matrix, scale == null ? bias : null, in, out));
+        if (scale != null) {
+            add(new RowOp.Affine(out, scale, bias));
+        }
+        // The output matrix has its adapter under that name also where it is the embedding.
+        adapt(head && prefix.isEmpty() && name.equals("token_embd") ? "output" : name, allRows, firstRow, in, out);
         return out;
+    }
+
+    /** One factor for a matrix, or for each of its experts, as files in NVFP4 have them; null if there are none. */
+    final float @Nullable [] scales(String name, int count) {
+        weights.ignore(tensor(name + ".input_scale")); // That is for hardware which rounds activations to 4 bits.
+        String scale = tensor(name + ".scale");
+        // Gemma 4's router has a longer vector of this name, which scales its input.
+        boolean isOther = count == 1
+                && weights.has(scale)
+                && weights.header().requiredTensor(scale).elementCount() > 1;
+        return weights.has(scale) && !isOther ? weights.vector(scale, count) : null;
+    }
+
+    /** LoRA (Hu et al. 2021): out += B · A · in · alpha / rank. */
+    private void adapt(String name, int allRows, int firstRow, Slot in, Slot out) {
+        String down = tensor(name + ".weight" + Overlay.LORA_A);
+        if (!weights.has(down)) {
+            return;
+        }
+        int rank = (int) weights.header().requiredTensor(down).dimension(1);
+        Slot narrow = slot(head ? "head's adapter" : "adapter", rank);
+        Slot change = slot(head ? "head's adapted" : "adapted", out.width());
+        add(new Op.MatMul(weights.matrix(down, rank, in.width()), null, in, narrow));
+        scale(narrow, Overlay.loraScale(weights.header(), rank));
+        String up = tensor(name + ".weight" + Overlay.LORA_B);
+        add(new Op.MatMul(weights.matrixRows(up, allRows, rank, firstRow, out.width()), null, narrow, change));
+        addTo(out, change);
     }
 
     final Slot linear(String name, Slot in, int width) {
@@ -97,12 +136,7 @@ class Scope {
         int all = IntStream.of(widths).sum();
         int first = 0;
         for (int width : widths) {
-            outs.add(slot(name + " " + outs.size(), width));
-            add(new Op.MatMul(
-                    weights.matrixRows(tensor(name + ".weight"), all, in.width(), first, width),
-                    null,
-                    in,
-                    outs.getLast()));
+            outs.add(product(name, all, first, null, in, slot(name + " " + outs.size(), width)));
             first += width;
         }
         return outs;

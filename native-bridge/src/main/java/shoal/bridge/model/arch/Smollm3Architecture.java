@@ -1,16 +1,42 @@
 package shoal.bridge.model.arch;
 
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
+import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** SmolLM3: every fourth layer does not turn its queries and keys. */
-final class Smollm3Architecture implements Architecture {
+final class Smollm3Architecture implements Convertible {
     private static final int LAYERS_PER_PLAIN_ONE = 4;
+
+    private static final CheckpointFamily FAMILY = new CheckpointFamily(
+            "SmolLM3",
+            "smollm3",
+            Map.of("smollm3", "SmolLM3ForCausalLM"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(Trait.INTERLEAVED_ROPE, Trait.UNROTATED_LAYERS),
+            Map.of(
+                    "max_position_embeddings",
+                    32_768,
+                    "num_key_value_heads",
+                    4,
+                    "rope_theta",
+                    2e6,
+                    "tie_word_embeddings",
+                    true),
+            null);
+
+    @Override
+    public List<CheckpointFamily> checkpoints() {
+        return List.of(FAMILY);
+    }
 
     @Override
     public String name() {

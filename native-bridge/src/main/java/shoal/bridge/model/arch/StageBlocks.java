@@ -255,11 +255,13 @@ final class StageBlocks extends Scope {
         head.add(new Op.SelectRows(rows, picked));
         Slot state = finalState.apply(head, picked);
         output = slot("logits", config.vocabulary());
-        head.add(new Op.MatMul(
-                weights.matrix(matrix + ".weight", config.vocabulary(), state.width()),
+        head.product(
+                matrix,
+                config.vocabulary(),
+                0,
                 weights.optionalVector("output.bias", config.vocabulary()),
                 state,
-                output));
+                output);
     }
 
     /** The head of an encoder whose layers end with a norm, if the range ends with it. */

@@ -24,6 +24,7 @@ public final class ChatTemplate {
 
     private static final String KEY = "tokenizer.chat_template";
     private static final String TOOL_USE_KEY = KEY + ".tool_use";
+    private static final String EFFORT = "reasoning_effort";
 
     private final String source;
     private final Template template;
@@ -163,6 +164,24 @@ public final class ChatTemplate {
         variables.put("tools", tools);
         variables.put("add_generation_prompt", addGenerationPrompt);
         variables.putAll(extra);
-        return forTools(tools).template.render(variables, now);
+        Template chosen = forTools(tools).template;
+        if (!(extra.get(EFFORT) instanceof String effort)) {
+            return chosen.render(variables, now);
+        }
+        variables.putIfAbsent("reasoning_strength", effort); // That is Muse's word.
+        try {
+            return chosen.render(variables, now);
+        } catch (TemplateException refused) {
+            if (!refused.raisedByTemplate()) {
+                throw refused;
+            }
+            // Mistral's templates refuse all efforts but these two.
+            variables.put(EFFORT, Boolean.FALSE.equals(extra.get("enable_thinking")) ? "none" : "high");
+            try {
+                return chosen.render(variables, now);
+            } catch (TemplateException _) {
+                throw refused;
+            }
+        }
     }
 }

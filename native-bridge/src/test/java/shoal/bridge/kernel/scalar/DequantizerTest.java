@@ -4,11 +4,16 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.zip.CRC32;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.SharedData;
 import shoal.codec.gguf.GgmlType;
 import tools.jackson.databind.JsonNode;
@@ -39,5 +44,25 @@ class DequantizerTest {
                 assertEquals(Float.parseFloat(expected.get(i).asString()), values[i] + 0f, type + " value " + i);
             }
         }
+    }
+
+    /** The checksums are of what ggml's dequantize_row_* (llama.cpp v0.9.0) makes of these bytes, as little-endian floats. */
+    @ParameterizedTest
+    @CsvSource({"Q1_0, 461047345", "Q2_0, 1512915083", "NVFP4, 2775213409"})
+    void soDoTheNewestTypes(GgmlType type, long checksum) {
+        byte[] bytes = new byte[64 * type.blockBytes()];
+        for (int i = 0; i < bytes.length; i++) {
+            boolean isExponent = type != GgmlType.NVFP4 && i % type.blockBytes() == 1;
+            bytes[i] = (byte) ((i * i * 7 + i * 29 + 3) % 251 & (isExponent ? 0xbf : 0xff));
+        }
+        float[] values = new float[64 * type.blockValues()];
+        ScalarOperations.dequantizer(type).dequantise(MemorySegment.ofArray(bytes), 0, values.length, values, 0);
+        ByteBuffer all = ByteBuffer.allocate(Float.BYTES * values.length).order(ByteOrder.LITTLE_ENDIAN);
+        for (float value : values) {
+            all.putFloat(value + 0f);
+        }
+        var crc = new CRC32();
+        crc.update(all.array());
+        assertEquals(checksum, crc.getValue());
     }
 }

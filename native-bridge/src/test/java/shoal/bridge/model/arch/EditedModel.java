@@ -8,10 +8,12 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.function.Predicate;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.TensorSource;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
@@ -26,30 +28,14 @@ final class EditedModel {
     private final Map<String, MemorySegment> data = new HashMap<>();
     private final String architecture;
 
-    EditedModel(Path path) throws IOException {
+    /** @param overlays an adapter or a draft file */
+    EditedModel(Path path, Path... overlays) throws IOException {
         try (ModelFile file = ModelFile.open(path)) {
-            architecture = file.header().architecture();
-            keys.putAll(file.header().metadata());
-            file.header().tensors().forEach(tensor -> put(tensor, file.tensor(tensor)));
+            TensorSource all = OverlaidModel.of(file, List.of(overlays));
+            architecture = all.header().architecture();
+            keys.putAll(all.header().metadata());
+            all.header().tensors().forEach(tensor -> put(tensor, all.tensor(tensor)));
         }
-    }
-
-    /** Adds a draft file, as the machines of a swarm see one. */
-    EditedModel withDraftFile(Path path, int layers) throws IOException {
-        try (ModelFile file = ModelFile.open(path)) {
-            file.header().metadata().forEach((key, value) -> {
-                if (key.startsWith(file.header().architecture())) {
-                    keys.put(key, value);
-                }
-            });
-            for (TensorInfo tensor : file.header().tensors()) {
-                put(
-                        new TensorInfo(
-                                "blk." + layers + ".draft." + tensor.name(), tensor.dimensions(), tensor.type(), 0),
-                        file.tensor(tensor));
-            }
-        }
-        return this;
     }
 
     private void put(TensorInfo tensor, MemorySegment bytes) {
@@ -67,6 +53,18 @@ final class EditedModel {
     float[] remove(String name) {
         tensors.remove(name);
         return data.remove(name).toArray(ValueLayout.JAVA_FLOAT);
+    }
+
+    /** Multiplies the values of a tensor in F32, each run of equal length by its own factor. */
+    void multiply(String name, float... factors) {
+        long[] dimensions = tensors.get(name).dimensions().stream()
+                .mapToLong(Long::longValue)
+                .toArray();
+        float[] values = remove(name);
+        for (int i = 0; i < values.length; i++) {
+            values[i] *= factors[i / (values.length / factors.length)];
+        }
+        put(name, values, dimensions);
     }
 
     void set(String key, int value) {

@@ -55,7 +55,7 @@ class GemmaAssistantTest {
     }
 
     private static EditedModel model(String recipe) throws Exception {
-        return new EditedModel(References.made(recipe)).withDraftFile(draftFile(), LAYERS);
+        return new EditedModel(References.made(recipe), draftFile());
     }
 
     private static int[] text(int length) {

@@ -17,6 +17,7 @@ import shoal.codec.member.Roster;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
@@ -101,9 +102,14 @@ final class MachineProcess implements AutoCloseable {
                         new Frame.FileEntry(file.infoHash(), file.piecesRoot(), model.servedFile(), file.size()),
                         model.projector(),
                         0,
-                        model.source())
+                        model.source(),
+                        model.overlays())
                 : new ModelOrigin(
-                        null, null, book.isOwner() ? 0 : book.roster().charter().modelBytes(), model.source());
+                        null,
+                        null,
+                        book.isOwner() ? 0 : book.roster().charter().modelBytes(),
+                        model.source(),
+                        Overlays.NONE);
         return new Coordination(
                 profile,
                 model.preset(),

@@ -65,7 +65,8 @@ public final class Catalogue {
             String named = GgufChoice.quantisation(source);
             return named.isEmpty()
                     ? GgmlType.BF16
-                    : FileType.of(named.replace("UD-", "")).most();
+                    : FileType.of(named.replace("UD-", "").replaceFirst("^Q4_K(_XL)?$", "Q4_K_M"))
+                            .most();
         }
 
         public String address() {

@@ -13,7 +13,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.ModelConverter;
+import shoal.bridge.convert.ProjectorConverter;
 import shoal.bridge.make.FileType;
+import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.web.FileRepair;
@@ -148,7 +150,13 @@ final class Conversions {
         CacheLock.holding(
                 directory.resolveSibling(kind + ".lock"),
                 () -> {},
-                () -> repair.by(copy -> ModelConverter.convert(source, copy, type, version, (_, _) -> {})));
+                () -> repair.by(copy -> {
+                    boolean isProjector = ProjectorNames.isProjector(
+                            String.valueOf(repair.file().getFileName()));
+                    if (!isProjector || !ProjectorConverter.convert(source, copy, type)) {
+                        ModelConverter.convert(source, copy, type, version, (_, _) -> {});
+                    }
+                }));
         return true;
     }
 
@@ -158,6 +166,9 @@ final class Conversions {
         Path partial = partialOf(file);
         listener.writes(partial);
         try {
+            // The projector comes first, so that a model that is there has it.
+            boolean _ = ProjectorConverter.convert(
+                    folder.location(), file.resolveSibling(ProjectorNames.forModel(name)), type);
             ModelConverter.resume(
                     folder.location(), file, partial, type, (done, total) -> listener.converting(name, done, total));
         } catch (MalformedException refusal) {

@@ -17,7 +17,7 @@ final class GgufChoice {
             List.of("Q4_K_M", "Q4_K_S", "Q4_0", "Q5_K_M", "Q5_K_S", "Q6_K", "Q8_0", "BF16", "F16", "F32");
 
     private static final Pattern QUANTISATION = Pattern.compile(
-            "(?i)(?<![a-z0-9])((UD-)?[IT]?Q\\d(_(\\d|K|NL|X{0,2}[SML])){0,3}|BF16|FP?(16|32)|MXFP4(_MOE)?)(?![a-z0-9])");
+            "(?i)(?<![a-z0-9])((UD-)?[IT]?Q\\d(_(\\d|K|NL|X{0,2}[SML])){0,3}|BF16|FP?(16|32)|MXFP4(_MOE)?|NVFP4)(?![a-z0-9])");
     /** Vision projectors and importance matrices are GGUF files too, but no models. */
     private static final Pattern NO_MODEL = Pattern.compile("(?i).*mmproj.*|imatrix.*|.*\\.imatrix\\.gguf|\\..*");
 

@@ -7,6 +7,8 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -15,6 +17,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.convert.AdapterConverter;
 import shoal.bridge.convert.ModelConverter;
 import shoal.bridge.make.FileType;
 import shoal.bridge.vision.ProjectorNames;
@@ -181,6 +184,59 @@ public final class ModelResolver {
             List<String> best = ProjectorNames.candidates(String.valueOf(model.getFileName()), source.paths(), true);
             return best.isEmpty() ? List.of() : List.of(withAllParts(new SourceFolder(source, ""), best.getFirst()));
         });
+    }
+
+    /** An adapter or a draft file, which is downloaded if it lies on the hub: a GGUF file, or what {@link AdapterConverter} reads. */
+    public Path overlay(String name) throws IOException {
+        if (existing(name) instanceof Path local) {
+            return local;
+        }
+        if (!isOnHub(name)) {
+            throw new MalformedException(
+                    "there is no such file or folder. Check the path, or name it as hf.co/OWNER/REPO.");
+        }
+        return locate(name, (source, path, tag) -> {
+            SourceFolder folder = SourceFolder.at(source, path);
+            if (!GgufChoice.isGguf(path) && folder.paths().containsAll(AdapterConverter.FILES)) {
+                folder.fetch(AdapterConverter.FILES, new DiskSpace());
+                return folder.location();
+            }
+            if (choose(source, path, tag) instanceof Choice.Published(SourceFolder where, String chosen)) {
+                return withAllParts(where, chosen);
+            }
+            throw new MalformedException(
+                    "it has neither a GGUF file nor " + String.join(" with ", AdapterConverter.FILES) + ".");
+        });
+    }
+
+    /** @param name as {@link #overlay} takes it */
+    public record DraftFile(String name, long size) {}
+
+    /** The smallest draft file that is published with a model, or lies beside it; null if there is none. Nothing is downloaded. */
+    public @Nullable DraftFile draftFile(String model) throws IOException {
+        Path local = existing(model);
+        HubAddress address =
+                local == null && isOnHub(model) ? HubAddress.parse(Catalogue.expand(model), settings.endpoint()) : null;
+        if (local == null && address == null) {
+            return null;
+        }
+        Path folder = local == null || Files.isDirectory(local)
+                ? local
+                : local.toAbsolutePath().getParent();
+        return locate(folder == null ? model : folder.toString(), (source, _, _) -> {
+                    var found = new ArrayList<DraftFile>();
+                    for (String path : source.paths()) {
+                        if (path.matches("(?i)(mtp/)?mtp-gemma-4[^/]*\\.gguf")) {
+                            found.add(new DraftFile(
+                                    address == null
+                                            ? source.root().resolve(path).toString()
+                                            : "hf.co/" + address.repository() + "/" + path,
+                                    source.size(path)));
+                        }
+                    }
+                    return found.stream().min(Comparator.comparingLong(DraftFile::size));
+                })
+                .orElse(null);
     }
 
     /** Those in a model's folder, or in the one above a folder that is named after a quantisation. */

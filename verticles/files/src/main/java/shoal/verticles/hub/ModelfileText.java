@@ -93,10 +93,12 @@ public final class ModelfileText {
                         .put("role", word())
                         .put("content", value());
             case "LICENSE", "REQUIRES" -> value();
-            case "DRAFT" -> notes.accept("DRAFT " + value() + " has no effect; shoal pull adds a draft model");
-            case "ADAPTER" ->
-                throw new MalformedException(
-                        "adapters are not applied. Merge the adapter into its model, and name that file after FROM");
+            case "ADAPTER", "DRAFT" -> {
+                if (body.has(name.toLowerCase(Locale.ROOT))) {
+                    throw new MalformedException("a model takes one " + name + ". Leave the others out");
+                }
+                body.put(name.toLowerCase(Locale.ROOT), value());
+            }
             default ->
                 throw new MalformedException(
                         Bounds.abridge(typed, 40) + " is no instruction. A text of several lines needs " + LONG_QUOTE

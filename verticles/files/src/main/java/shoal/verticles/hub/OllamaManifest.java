@@ -38,8 +38,9 @@ record OllamaManifest(String name, JsonNode json, Path blobs) {
 
     void requireRunnable() {
         if (layer("adapter") != null) { // Without it the base model would answer under the fine-tune's name.
-            throw new MalformedException("Ollama's " + name + " has a LoRA adapter, which Shoal cannot apply."
-                    + " Merge it into its base model (llama.cpp's llama-export-lora), and name that file.");
+            throw new MalformedException(
+                    "Ollama's " + name + " has a LoRA adapter. Take it over with: ollama show --modelfile " + name
+                            + " > Modelfile, and then shoal create " + name);
         }
         if (blob("model") == null) {
             throw new MalformedException("Ollama's " + name

@@ -52,7 +52,7 @@ final class ModelfileTextTest {
             FROM a||SYTEM one ~ Did you mean SYSTEM?
             FROM a|SYSTEM "one|two ~ line 2: the text that begins with " has no end
             FROM a|PARAMETER top_k ~ line 2: PARAMETER needs
-            FROM a|ADAPTER ./lora.gguf ~ line 2: adapters are not applied
+            FROM a|ADAPTER a|ADAPTER b ~ line 3: a model takes one ADAPTER
             """)
     void namesTheLineThatIsWrong(String text, String said) {
         String message = String.valueOf(assertThrows(

@@ -34,6 +34,7 @@ import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
@@ -301,8 +302,48 @@ public sealed interface Local {
             LayerRange layers,
             @Nullable Integer shardId,
             @Nullable List<ByteRange> here,
-            @Nullable Coming coming)
+            @Nullable Coming coming,
+            Overlays overlays,
+            List<Path> overlayFiles)
             implements Local {
+        public OpenStage {
+            if (overlayFiles.size() != overlays.all().size()) {
+                throw new IllegalArgumentException("the load has ended, and its overlays are not at hand");
+            }
+        }
+
+        /** Without overlays. */
+        public OpenStage(
+                Path file,
+                Hash256 piecesRoot,
+                Hash256 infoHash,
+                LayerRange layers,
+                @Nullable Integer shardId,
+                @Nullable List<ByteRange> here,
+                @Nullable Coming coming) {
+            this(file, piecesRoot, infoHash, layers, shardId, here, coming, Overlays.NONE, List.of());
+        }
+
+        /** @param files where these overlays lie */
+        public OpenStage with(Overlays others, List<Path> files) {
+            return new OpenStage(file, piecesRoot, infoHash, layers, shardId, here, coming, others, files);
+        }
+
+        /** Tasks name the stage by this, or by {@link #stageInfoHash}. */
+        public Hash256 stageRoot() {
+            return overlays.identity(piecesRoot);
+        }
+
+        public Hash256 stageInfoHash() {
+            return overlays.isEmpty() ? infoHash : stageRoot();
+        }
+
+        /** The pieces roots of the files that it reads, that of the weights first. */
+        public List<Hash256> roots() {
+            return Stream.concat(Stream.of(piecesRoot), overlays.all().stream().map(Frame.FileEntry::piecesRoot))
+                    .toList();
+        }
+
         /** Of a file that lies there. */
         public OpenStage(
                 Path file,
@@ -351,6 +392,10 @@ public sealed interface Local {
     /** The shards whose stages are open. */
     record Loaded(List<LoadedShard> shards) implements Local {}
 
+    /**
+     * @param piecesRoot as {@link OpenStage#stageRoot}
+     * @param files as {@link OpenStage#roots}
+     */
     record LoadedShard(
             @Nullable Integer shardId,
             LayerRange layers,
@@ -358,7 +403,8 @@ public sealed interface Local {
             Hash256 infoHash,
             Path path,
             long memoryBytes,
-            String kernels)
+            String kernels,
+            List<Hash256> files)
             implements Local {}
 
     /** This process has reached a milestone. @param text what happened, for a person to read */

@@ -31,5 +31,15 @@ public sealed interface ModelOrder {
     record Delete(String name, boolean sourcesOnly) implements ModelOrder {}
 
     /** @param change makes the copy's preset from the original's */
-    record Copy(String name, String original, UnaryOperator<ModelPreset> change) implements ModelOrder {}
+    record Copy(String name, String original, UnaryOperator<ModelPreset> change, OverlayNames overlays)
+            implements ModelOrder {}
+
+    /**
+     * What a copy gets in place of its original's overlays: a path or an address on the hub, or the empty text to keep one.
+     *
+     * @param isLocal as in {@link Pull}, like the token
+     */
+    record OverlayNames(String adapter, String draft, boolean isLocal, String hubToken) {
+        public static final OverlayNames NONE = new OverlayNames("", "", false, "");
+    }
 }

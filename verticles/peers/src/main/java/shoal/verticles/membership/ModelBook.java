@@ -23,6 +23,7 @@ import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
 import shoal.verticles.disk.AtomicFile;
 
@@ -77,7 +78,8 @@ public final class ModelBook {
                 facts(entry),
                 entry.stamp() == 0 ? opened : Instant.ofEpochMilli(entry.stamp()),
                 isKept,
-                entry.source());
+                entry.source(),
+                files == null ? Overlays.NONE : files.overlays());
     }
 
     /** The weights of those that generate text. */
@@ -98,7 +100,7 @@ public final class ModelBook {
         ModelFiles.Facts facts = files.facts();
         String template = entry.preset().chatTemplate();
         return new ModelFacts(
-                files.root().toHex(),
+                files.identity().toHex(),
                 files.weights().size(),
                 facts.architecture(),
                 facts.quantization(),

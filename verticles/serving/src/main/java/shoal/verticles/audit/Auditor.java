@@ -18,6 +18,7 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.Presence;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.text.Tokenizers;
@@ -26,10 +27,13 @@ import shoal.codec.audit.Claim;
 import shoal.codec.audit.SignedClaim;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
 import shoal.codec.member.Signer;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Fetches;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.store.ShardStore;
@@ -61,7 +65,7 @@ final class Auditor {
     private boolean used;
 
     /** @param holder under which the store keeps the file from eviction */
-    private record Layers(ModelFile file, Stage stage, String holder) {}
+    private record Layers(ModelFile file, Stage stage, Hash256 weights, String holder) {}
 
     Auditor(
             Vertx vertx,
@@ -88,13 +92,15 @@ final class Auditor {
         }
         return thread.executeBlocking(() -> open.containsKey(setup), false)
                 .compose(isOpen -> isOpen ? Future.<@Nullable Path>succeededFuture() : fetch(wish, mayFetch))
-                .compose(file -> thread.executeBlocking(() -> compute(wish, layers(setup, file)), false));
+                .compose(file -> Fetches.whole(bus, file == null ? Overlays.NONE : wish.overlays())
+                        .compose(overlays ->
+                                thread.executeBlocking(() -> compute(wish, layers(wish, file, overlays)), false)));
     }
 
     private Future<@Nullable Path> fetch(AuditMessage.Recompute wish, boolean mayFetch) {
         StageSetup setup = wish.setup();
         return vertx.executeBlocking(
-                        () -> store.find(setup.file())
+                        () -> store.find(wish.weights())
                                 .filter(StoredFile::isWhole)
                                 .isPresent(),
                         false)
@@ -102,7 +108,7 @@ final class Auditor {
                         ? bus.ask(
                                 Addresses.FETCH,
                                 new Local.FetchFile(
-                                        setup.file(),
+                                        wish.weights(),
                                         Metainfo.checkName(wish.fileName()),
                                         List.of(),
                                         new Local.Part.Layers(setup.layers()),
@@ -113,7 +119,8 @@ final class Auditor {
                 .map(Local.FileFetched::path);
     }
 
-    private Layers layers(StageSetup setup, @Nullable Path fetched) throws IOException {
+    private Layers layers(AuditMessage.Recompute wish, @Nullable Path fetched, List<Path> overlays) throws IOException {
+        StageSetup setup = wish.setup();
         used = true;
         Layers known = open.get(setup);
         if (known != null) {
@@ -127,19 +134,23 @@ final class Auditor {
         }
         // A file that became whole since the fetch lies elsewhere; one that another role has fetched is not in this
         // store.
-        Optional<StoredFile> stored = store.find(setup.file());
+        Optional<StoredFile> stored = store.find(wish.weights());
         ModelFile file = stored.isPresent()
                 ? ModelFile.openSparse(stored.get().path(), stored.get()::holds)
                 : ModelFile.openSparse(fetched, Presence.ALL);
         try {
             String holder = "an audit of layers " + setup.layers();
-            var layers = new Layers(file, Recomputation.open(file, setup, kernels()), holder);
+            var layers = new Layers(
+                    file,
+                    Recomputation.open(OverlaidModel.of(file, overlays), setup, kernels()),
+                    wish.weights(),
+                    holder);
             open.put(setup, layers);
             if (stored.isPresent()) {
-                store.hold(setup.file(), holder);
+                store.hold(wish.weights(), holder);
             }
             return layers;
-        } catch (RuntimeException failure) {
+        } catch (IOException | RuntimeException failure) {
             open.remove(setup);
             file.close();
             throw failure;
@@ -220,7 +231,7 @@ final class Auditor {
         Layers layers = Objects.requireNonNull(open.remove(setup));
         layers.stage().close();
         layers.file().close();
-        store.release(setup.file(), layers.holder());
+        store.release(layers.weights(), layers.holder());
     }
 
     Future<?> close() {

@@ -310,9 +310,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     /** A node that has dropped its layers counts as one that has left and come again. */
     private void damaged(NodeId node, Command.ShardDamaged news) {
         Model known = driver.model();
-        if (known == null
-                || known.manifest().shards().stream()
-                        .noneMatch(shard -> shard.piecesRoot().equals(news.piecesRoot()))) {
+        if (known == null || !known.reads(news.piecesRoot())) {
             return;
         }
         prefixes.purge();

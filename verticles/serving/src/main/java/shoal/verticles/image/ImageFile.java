@@ -62,7 +62,7 @@ public final class ImageFile {
 
     /** @param maxTokens as for {@link ProjectorConfig#grid} */
     public Picture seenBy(ProjectorConfig projector, int maxTokens) {
-        return new Picture(Hash256.sha256(bytes), projector.grid(width(), height(), maxTokens));
+        return projector.picture(Hash256.sha256(bytes), width(), height(), maxTokens);
     }
 
     /** Its first frame, upright, in sRGB and on white. */

@@ -207,7 +207,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 opened.fail(failure);
             }
         });
-        var shard = new Coming(wish.piecesRoot(), wish.infoHash(), wish.layers());
+        var shard = new Coming(wish.stageRoot(), wish.stageInfoHash(), wish.layers());
         Promise<Void> usable = early.usable;
         coming.put(shard, usable.future());
         return opened.future()
@@ -428,7 +428,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private void damaged(Local.FileDamaged news) {
         if (news.wasInUse()) {
             tellDamaged(
-                    member -> member.task().infoHash().equals(news.usedAs()),
+                    member -> host.reads(member.stage().stage(), news.usedAs()),
                     Command.ShardDamaged.apology(news.file().name(), endpoint.nodeId()));
         }
     }

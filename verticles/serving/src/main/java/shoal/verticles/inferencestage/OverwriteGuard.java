@@ -31,7 +31,7 @@ final class OverwriteGuard {
             nextLookNanos = now + LOOK_NANOS;
             for (Hash256 root : overwritten.get()) {
                 open.get().stream()
-                        .filter(each -> each.shard().piecesRoot().equals(root))
+                        .filter(each -> each.shard().files().contains(root))
                         .forEach(each -> spoiled.add(each.stage()));
             }
         }

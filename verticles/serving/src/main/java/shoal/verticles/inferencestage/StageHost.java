@@ -16,6 +16,7 @@ import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,6 +29,7 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.StageSettings;
@@ -39,10 +41,12 @@ import shoal.codec.base.ByteRange;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.command.Abilities;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
@@ -130,7 +134,7 @@ public final class StageHost implements AutoCloseable {
         }
 
         Hash256 model() {
-            return modelOf(file, shard.piecesRoot());
+            return modelOf(file.header(), shard.piecesRoot());
         }
 
         boolean overlaps(Hash256 piecesRoot, LayerRange layers) {
@@ -324,6 +328,13 @@ public final class StageHost implements AutoCloseable {
                 : (kernels.dependsOnBatch() ? Provenance.BY_BATCH : "") + kernels.name();
     }
 
+    /** Whether a stage computes with this file. It does not block. */
+    boolean reads(Stage stage, Hash256 file) {
+        return usable().stream()
+                .anyMatch(
+                        known -> known.stage() == stage && known.shard().files().contains(file));
+    }
+
     boolean isOpen(Stage stage) {
         return open.stream().anyMatch(known -> known.stage() == stage);
     }
@@ -390,13 +401,14 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** The pieces root of the whole model that this file is, or is a shard of. */
-    private static Hash256 modelOf(ModelFile file, Hash256 piecesRoot) {
-        return file.header().text(ShardKeys.MODEL_ROOT) instanceof String root ? Hash256.parse(root) : piecesRoot;
+    private static Hash256 modelOf(Gguf header, Hash256 piecesRoot) {
+        return header.text(ShardKeys.MODEL_ROOT) instanceof String root ? Hash256.parse(root) : piecesRoot;
     }
 
-    /** The model families that stages can be opened for. */
+    /** The model families that stages can be opened for, and the abilities that came after those were first listed. */
     public static List<String> architectures() {
-        return Architectures.names();
+        return Stream.concat(Architectures.names().stream(), Abilities.LISTED.stream())
+                .toList();
     }
 
     /** What stages may take in all under these settings: the machine's offer without the process itself. */
@@ -434,7 +446,8 @@ public final class StageHost implements AutoCloseable {
         HeldStage held = null;
         try {
             ExpertRegistry mixture = ExpertRegistry.of(file.header()).within(wish.layers());
-            Reserved reserved = reserve(file, wish, mixture);
+            OverlaidModel overlaid = OverlaidModel.of(file, wish.overlayFiles());
+            Reserved reserved = reserve(overlaid.header(), wish, mixture);
             needed = reserved.bytes();
             Kernels computing = reserved.limits() == null ? kernels : experts.kernels();
             held = computing.readsWeightsInPlace() ? experts.open(wish, file, reserved.limits()) : null;
@@ -450,7 +463,7 @@ public final class StageHost implements AutoCloseable {
                     : new ComingTensors(file, wish.layers(), coming, early != null && computing.readsWeightsInPlace());
             TensorSource source = tensors == null ? file : tensors;
             Stage stage = Architectures.open(
-                    cache == null ? source : new PagedModel(source, cache),
+                    overlaid.over(cache == null ? source : new PagedModel(source, cache)),
                     wish.layers(),
                     new StageSettings(computing, maxContext, cacheType));
             stage.passedOver().forEach(note -> LOG.info("{}", note));
@@ -551,7 +564,7 @@ public final class StageHost implements AutoCloseable {
 
     private Local.@Nullable LoadedShard known(Local.OpenStage wish) {
         for (Open known : open) {
-            if (known.shard().piecesRoot().equals(wish.piecesRoot())
+            if (known.shard().piecesRoot().equals(wish.stageRoot())
                     && known.shard().layers().equals(wish.layers())) {
                 return known.shard();
             }
@@ -563,14 +576,14 @@ public final class StageHost implements AutoCloseable {
     private record Reserved(long bytes, NodeExperts.@Nullable Limits limits) {}
 
     /** Keeps what the layers need for them while they are opened. */
-    private synchronized Reserved reserve(ModelFile file, Local.OpenStage wish, ExpertRegistry mixture) {
+    private synchronized Reserved reserve(Gguf header, Local.OpenStage wish, ExpertRegistry mixture) {
         LayerRange layers = wish.layers();
-        StageMemory needs = Architectures.memory(file.header(), layers, cacheType);
-        int wanted = Math.min(wantedContext, Architectures.config(file.header()).contextLength());
+        StageMemory needs = Architectures.memory(header, layers, cacheType);
+        int wanted = Math.min(wantedContext, Architectures.config(header).contextLength());
         int least = MemoryAccount.leastContext(wanted);
         // Another cut of the same layers maps the same bytes, and is dropped once this one computes.
         List<Open> staying = open.stream()
-                .filter(stage -> !stage.overlaps(wish.piecesRoot(), layers))
+                .filter(stage -> !stage.overlaps(wish.stageRoot(), layers))
                 .toList();
         long taken =
                 reservedBytes + staying.stream().mapToLong(Open::takenBytes).sum();
@@ -595,7 +608,7 @@ public final class StageHost implements AutoCloseable {
         }
         // The model's other stages make do with the least context too.
         taken -= staying.stream()
-                .filter(stage -> stage.model().equals(modelOf(file, wish.piecesRoot())))
+                .filter(stage -> stage.model().equals(modelOf(header, wish.stageRoot())))
                 .mapToLong(stage -> Math.max(
                         0, stage.takenBytes() - stage.memory().inAccount().bytes(least)))
                 .sum();
@@ -644,11 +657,12 @@ public final class StageHost implements AutoCloseable {
                 new Local.LoadedShard(
                         wish.shardId(),
                         wish.layers(),
-                        wish.piecesRoot(),
-                        wish.infoHash(),
+                        wish.stageRoot(),
+                        wish.stageInfoHash(),
                         wish.file(),
                         needed,
-                        kernelsName),
+                        kernelsName,
+                        wish.roots()),
                 file,
                 stage,
                 LayerWeights.kind(file.header()),

@@ -20,6 +20,7 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 import shoal.verticles.hub.DiskSpace;
 import shoal.verticles.hub.HeaderWatch;
 import shoal.verticles.hub.ModelPreview;
@@ -59,7 +60,17 @@ final class Acquisition {
                 pull.note().stamp(),
                 name.shown(),
                 isElsewhere ? ModelPreset.NONE : resolver.preset(name.typed()),
-                files);
+                files.with(earlierOverlays(files)));
+    }
+
+    /** Those that the model was given under its own name outlast another pull of the same weights. */
+    private Overlays earlierOverlays(ModelFiles files) {
+        return host.list()
+                .find(name.shown())
+                .map(ModelEntry::files)
+                .filter(earlier -> earlier.root().equals(files.root()))
+                .map(ModelFiles::overlays)
+                .orElse(Overlays.NONE);
     }
 
     private ModelFiles fromWeb() throws IOException {

@@ -100,9 +100,9 @@ final class DiskChores {
                             : holding != null && holding.files().equals(files)
                                     ? disk.held(files.root(), holding.owedBytes(), holding.trouble())
                                     : disk.held(files.root(), Holding.estimate(host, files), ""));
-            if (files.projector() instanceof Frame.FileEntry projector) {
-                held.put(projector.piecesRoot(), disk.held(projector.piecesRoot(), 0, ""));
-            }
+        }
+        for (Frame.FileEntry file : besideWeights()) {
+            held.put(file.piecesRoot(), disk.held(file.piecesRoot(), 0, ""));
         }
         long promised = pulls.promisedBytes()
                 + held.values().stream().mapToLong(DiskReport.Held::owedBytes).sum();
@@ -114,6 +114,14 @@ final class DiskChores {
                 holdings.values().stream()
                         .flatMap(holding -> holding.waits().stream())
                         .toList());
+    }
+
+    private List<Frame.FileEntry> besideWeights() {
+        return listedFiles().flatMap(files -> files.besideWeights().stream()).toList();
+    }
+
+    private Stream<ModelFiles> listedFiles() {
+        return host.list().listed().stream().flatMap(entry -> Stream.ofNullable(entry.files()));
     }
 
     /** The owner describes the files of {@code up} anew, and never restores them. */
@@ -170,8 +178,9 @@ final class DiskChores {
         // A machine that computes nothing does not answer.
         Set<Hash256> loaded = Blocking.await(host.bus()
                 .ask(Addresses.LOADED, new Local.AskLoaded())
-                .map(all ->
-                        all.shards().stream().map(Local.LoadedShard::piecesRoot).collect(Collectors.toSet()))
+                .map(all -> all.shards().stream()
+                        .flatMap(shard -> shard.files().stream())
+                        .collect(Collectors.toSet()))
                 .otherwise(Set.of()));
         return new Input.Looked(list, kept(), host.book().isOwner(), claims, pulling, loaded);
     }
@@ -198,6 +207,9 @@ final class DiskChores {
                 disk.restore(files.root(), file);
                 if (files.projector() instanceof Frame.FileEntry projector) {
                     disk.restore(projector.piecesRoot(), ProjectorNames.forModel(file));
+                }
+                for (Frame.FileEntry overlay : files.overlays().all()) {
+                    disk.restore(overlay.piecesRoot(), overlay.name());
                 }
             }
             case Chore.FreeSources _
@@ -243,7 +255,7 @@ final class DiskChores {
         Set<String> pulling = pulls.runningNames();
         return pulling.contains(ModelName.plain(claim.name()))
                 || !claim.paths().isEmpty() && !pulling.isEmpty()
-                || DiskKeeper.newest(host.list().listed()).values().stream()
+                || listedFiles()
                         .flatMap(files -> files.all().stream())
                         .anyMatch(file -> file.piecesRoot().equals(claim.root()));
     }

@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -118,6 +119,14 @@ final class Holding {
             bringShare(host.store().find(files.root()).orElseThrow());
         }
         owedBytes = 0;
+        // They are small, and no hub has them if the machine that made a copy is off.
+        for (Frame.FileEntry overlay : overlays()) {
+            if (!ended
+                    && host.book().right().includes(Right.COMPUTE)
+                    && !host.disk().hasWhole(overlay.piecesRoot())) {
+                fetch(part(overlay, new Local.Part.Whole()));
+            }
+        }
         for (Frame.FileEntry file : files.all()) {
             // A copy of a model that need not stay loaded is a convenience, and leaves half of the room to what is
             // needed.
@@ -128,6 +137,15 @@ final class Holding {
                 fetch(Local.FetchFile.copy(file, host.book().right() == Right.FILES));
             }
         }
+    }
+
+    /** Of all models with these weights. */
+    private List<Frame.FileEntry> overlays() {
+        return host.list().listed().stream()
+                .flatMap(entry -> Stream.ofNullable(entry.files()))
+                .filter(other -> other.root().equals(files.root()))
+                .flatMap(other -> other.overlays().all().stream())
+                .toList();
     }
 
     static Local.FetchFile part(Frame.FileEntry file, Local.Part part) {

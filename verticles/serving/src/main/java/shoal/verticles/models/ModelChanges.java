@@ -17,6 +17,7 @@ import shoal.codec.models.Pulls;
 import shoal.codec.models.Survey;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.ModelOrder;
 import shoal.verticles.membership.ModelBook;
 
@@ -163,12 +164,10 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
 
         ModelBook book = host.book().models();
         try {
-            book.put(ModelEntry.of(
-                    name,
-                    book.stampFor(name),
-                    original.source(),
-                    order.change().apply(original.preset()),
-                    Objects.requireNonNull(original.files())));
+            ModelPreset preset = order.change().apply(original.preset());
+            ModelFiles files =
+                    new OverlayChange(host, name, Objects.requireNonNull(original.files()), order.overlays()).apply();
+            book.put(ModelEntry.of(name, book.stampFor(name), original.source(), preset, files));
         } catch (IllegalArgumentException outOfBounds) {
             throw new CommandException(ErrorCode.MALFORMED, Host.reason(outOfBounds));
         }

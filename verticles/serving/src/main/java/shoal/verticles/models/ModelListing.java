@@ -37,6 +37,9 @@ final class ModelListing {
                     model.modified(),
                     standing);
             if (files != null) {
+                row.put("architecture", files.facts().architecture())
+                        .put("has_adapter", files.overlays().adapter() != null)
+                        .put("has_draft_file", files.overlays().draft() != null);
                 survey.machines().forEach(seen -> addDisk(row.withArrayProperty("disks"), seen, files));
             }
             rows.put(ModelName.plain(model.name()), row);

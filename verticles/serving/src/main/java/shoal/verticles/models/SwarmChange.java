@@ -164,7 +164,7 @@ public record SwarmChange(Path store) {
     private static boolean isSame(ModelEntry one, ModelEntry other) {
         return one.files() instanceof ModelFiles own
                 && other.files() instanceof ModelFiles files
-                && own.root().equals(files.root())
+                && own.identity().equals(files.identity())
                 && one.preset().withNames(List.of()).equals(other.preset().withNames(List.of()));
     }
 }

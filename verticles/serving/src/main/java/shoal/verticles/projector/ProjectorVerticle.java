@@ -5,7 +5,6 @@ import io.vertx.core.VerticleBase;
 import io.vertx.core.WorkerExecutor;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -17,9 +16,8 @@ import shoal.bridge.vision.Projector;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Fetches;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
@@ -92,9 +90,7 @@ public final class ProjectorVerticle extends VerticleBase {
 
     private Future<Path> bring(Frame.FileEntry file) {
         if (profile.torrent().enabled()) {
-            var wish = new Local.FetchFile(
-                    file.piecesRoot(), file.name(), List.of(), new Local.Part.Whole(), file.size(), null);
-            return bus.ask(Addresses.FETCH, wish).map(Local.FileFetched::path);
+            return Fetches.whole(bus, file);
         }
         return vertx.executeBlocking(() -> {
             store.scan(

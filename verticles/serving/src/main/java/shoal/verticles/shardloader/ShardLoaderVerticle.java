@@ -44,6 +44,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Fetches;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
@@ -75,6 +76,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private final Map<Command.LoadShard, ComingShard> coming = new HashMap<>();
     /** What each load waits for from the piece fetcher. */
     private final Map<Command.LoadShard, Local.FetchFile> fetching = new HashMap<>();
+    /** Where the overlays of each running load lie. */
+    private final Map<Command.LoadShard, List<Path>> overlayFiles = new HashMap<>();
     /** Loads that UNLOAD_SHARD has overtaken, until they have ended. */
     private final Set<Command.LoadShard> withdrawn = new HashSet<>();
     /** Completes when those hold no memory any more. */
@@ -134,17 +137,22 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 .compose(loaded -> {
                     Local.LoadedShard known = find(loaded, command);
                     return known == null
-                            ? bring(command)
+                            ? Fetches.whole(bus, command.overlays())
+                                    .onSuccess(paths -> overlayFiles.put(command, paths))
+                                    .compose(_ -> bring(command))
                             : pathOf(known).map(path -> ready(command, path, known.layers()));
                 });
         loading.put(command, started);
-        return started.onComplete(_ -> loading.remove(command, started));
+        return started.onComplete(_ -> {
+            loading.remove(command, started);
+            overlayFiles.keySet().retainAll(loading.keySet());
+        });
     }
 
     /** A file that was opened while it came lies elsewhere since it is whole. */
     private Future<Path> pathOf(Local.LoadedShard shard) {
         return vertx.executeBlocking(
-                () -> store.find(shard.piecesRoot()).map(StoredFile::path).orElse(shard.path()), false);
+                () -> store.find(shard.files().getFirst()).map(StoredFile::path).orElse(shard.path()), false);
     }
 
     /** The first word and the last are told at once, the others once a second: they are only displayed. */
@@ -208,7 +216,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private static Local.@Nullable LoadedShard find(Local.Loaded loaded, Command.LoadShard command) {
         for (Local.LoadedShard shard : loaded.shards()) {
-            Hash256 hash = command.infoHash();
+            Hash256 hash = command.stageHash();
             boolean same = hash == null
                     ? Integer.valueOf(command.shardId()).equals(shard.shardId())
                     : hash.equals(shard.infoHash()) || hash.equals(shard.piecesRoot());
@@ -327,7 +335,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private Future<Result.ShardReady> openSpare(Command.LoadShard spare, StoredFile file) {
         return Future.join(loading.entrySet().stream()
                         .filter(other -> !other.getKey().urgency().isBackground()
-                                && Objects.equals(other.getKey().infoHash(), spare.infoHash())
+                                && Objects.equals(other.getKey().stageHash(), spare.stageHash())
                                 && Objects.equals(other.getKey().layers(), spare.layers()))
                         .map(Map.Entry::getValue)
                         .toList())
@@ -360,6 +368,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
             if (shard.command.urgency().isBackground()) {
                 continue;
             }
+            List<Path> overlays = overlayFiles.getOrDefault(shard.command, List.of());
             Thread.ofVirtual().name("load-" + shard.name).start(() -> {
                 try {
                     shard.awaitWith(store.arrival(
@@ -380,7 +389,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             shard.command.shardId(),
                             null,
                             shard);
-                    bus.ask(Addresses.OPEN_STAGE, wish).onComplete(shard.opened);
+                    bus.ask(Addresses.OPEN_STAGE, wish.with(shard.command.overlays(), overlays))
+                            .onComplete(shard.opened);
                 } catch (IOException | RuntimeException failure) {
                     shard.opened.tryFail(failure);
                 } catch (InterruptedException interrupted) {
@@ -479,6 +489,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     private Future<Result.ShardReady> openAsItLies(Command.LoadShard command, StoredFile file) {
+        List<Path> overlays = overlayFiles.getOrDefault(command, List.of());
         return vertx.executeBlocking(() -> readHeader(command, file.path(), file::holds, file.piecesRoot()))
                 .compose(header -> {
                     var wish = new Local.OpenStage(
@@ -488,7 +499,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             header.layers(),
                             command.shardId(),
                             file.isWhole() ? null : file.heldRanges());
-                    return bus.ask(Addresses.OPEN_STAGE, wish);
+                    return bus.ask(Addresses.OPEN_STAGE, wish.with(command.overlays(), overlays));
                 })
                 .compose(opened -> readyOf(command, file, opened));
     }
@@ -498,6 +509,11 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return vertx.executeBlocking(() -> {
                     if (command.layers() == null) { // Only now is it known that a whole file is computed with.
                         store.integrity().use(file.piecesRoot(), file.verified());
+                    }
+                    for (Frame.FileEntry overlay : command.overlays().all()) {
+                        if (store.find(overlay.piecesRoot()).orElse(null) instanceof StoredFile whole) {
+                            store.integrity().use(whole.piecesRoot(), whole.verified());
+                        }
                     }
                     return readHeader(command, file.path(), file::holds, file.piecesRoot());
                 })
@@ -511,7 +527,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                                     "loaded layers " + opened.layers() + " into memory (" + opened.kernels()
                                             + " kernels)"));
                     announce(command, file, header);
-                    hold(file, header.layers());
+                    hold(command, file, header.layers());
                     bus.tell(Addresses.STAGES_CHANGED, file.piecesRoot());
                     return ready(command, file.path(), header.layers());
                 });
@@ -544,20 +560,32 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** While its layers are loaded, a file is not evicted. */
-    private void hold(StoredFile file, LayerRange layers) {
+    private void hold(Command.LoadShard command, StoredFile file, LayerRange layers) {
+        String holder = holder(layers, file.piecesRoot(), command.overlays().identity(file.piecesRoot()));
         vertx.executeBlocking(
                         () -> {
-                            store.hold(file.piecesRoot(), "layers " + layers);
+                            store.hold(file.piecesRoot(), holder);
+                            for (Frame.FileEntry overlay : command.overlays().all()) {
+                                store.hold(overlay.piecesRoot(), holder);
+                            }
                             return null;
                         },
                         false)
                 .onFailure(failure -> LOG.warn("{} is in use and not noted so: {}", file.path(), failure.toString()));
     }
 
+    private static String holder(LayerRange layers, Hash256 file, Hash256 stage) {
+        return "layers " + layers + (stage.equals(file) ? "" : " of " + stage.toShortHex());
+    }
+
     private void release(Local.LoadedShard shard) {
         vertx.executeBlocking(
                         () -> {
-                            store.release(shard.piecesRoot(), "layers " + shard.layers());
+                            for (Hash256 root : shard.files()) {
+                                store.release(
+                                        root,
+                                        holder(shard.layers(), shard.files().getFirst(), shard.piecesRoot()));
+                            }
                             return null;
                         },
                         false)
@@ -570,8 +598,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 Addresses.MILESTONE,
                 new Local.Reached(
                         Milestone.LOAD_ANNOUNCED, "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
-        Hash256 key = DhtKeys.layers(header.modelRoot(), header.layers());
-        announced.put(new Loaded(file.piecesRoot(), header.layers()), key);
+        Hash256 key = DhtKeys.layers(command.overlays().identity(header.modelRoot()), header.layers());
+        announced.put(new Loaded(command.overlays().identity(file.piecesRoot()), header.layers()), key);
         bus.ask(Addresses.ANNOUNCE, new Local.Announce(key, file.piecesRoot().toBytes()))
                 .onFailure(failure -> LOG.debug("layers not announced: {}", failure.toString()));
     }
@@ -595,12 +623,12 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private static boolean isMeant(Command.UnloadShard command, Command.LoadShard load) {
         return command.shardId() == load.shardId()
                 && (command.layers() == null || command.layers().equals(load.layers()))
-                && (command.infoHash() == null || command.infoHash().equals(load.infoHash()));
+                && (command.infoHash() == null || command.infoHash().equals(load.stageHash()));
     }
 
     private void dropped(Local.LoadedShard shard) {
         release(shard);
-        bus.tell(Addresses.STAGES_CHANGED, shard.piecesRoot());
+        bus.tell(Addresses.STAGES_CHANGED, shard.files().getFirst());
         Hash256 key = announced.remove(new Loaded(shard.piecesRoot(), shard.layers()));
         if (key != null) {
             bus.tell(Addresses.WITHDRAW, new Local.Withdraw(key));
@@ -611,7 +639,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private void damaged(Local.FileDamaged news) {
         Future<?> closed = news.wasInUse()
                 ? drop(
-                        shard -> shard.piecesRoot().equals(news.usedAs()),
+                        shard -> shard.files().contains(news.usedAs()),
                         news.file().name())
                 : Future.succeededFuture();
         closed.onComplete(_ ->

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.bridge.model.text.ChatTemplate;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Sampling;
 
@@ -262,5 +263,21 @@ class ChatFormatTest {
                 .contains("Pondering"));
         assertTrue(family.format().thinks());
         assertFalse(Family.published("inline-Llama-3").format().thinks());
+    }
+
+    @Test
+    void anEffortThatTheTemplateRefusesBecomesOneThatItKnows() {
+        var strict = ChatTemplate.of(
+                "{% if reasoning_effort not in ['none', 'high'] %}{{ raise_exception('no') }}{% endif %}{{ reasoning_effort }}");
+        List<?> asked = List.of(Family.ASKED);
+        assertEquals(
+                "none", strict.render(asked, null, true, Map.of("reasoning_effort", "low", "enable_thinking", false)));
+        assertEquals(
+                "high",
+                strict.render(asked, null, true, Map.of("reasoning_effort", "medium", "enable_thinking", true)));
+        assertEquals(
+                "low",
+                ChatTemplate.of("{{ reasoning_strength }}")
+                        .render(asked, null, true, Map.of("reasoning_effort", "low")));
     }
 }

@@ -5,6 +5,7 @@ import io.vertx.core.Handler;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.BodyHandler;
+import java.io.IOException;
 import java.util.Objects;
 import java.util.function.BiFunction;
 import shoal.codec.command.CommandException;
@@ -28,8 +29,11 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
         router.post("/api/pull").handler(changing(this::pull));
         router.post("/api/create").handler(changing(this::create));
         router.post("/api/copy")
-                .handler(changing((request, body) -> order(
-                                new ModelOrder.Copy(name(body, "destination"), name(body, "source"), preset -> preset))
+                .handler(changing((request, body) -> order(new ModelOrder.Copy(
+                                name(body, "destination"),
+                                name(body, "source"),
+                                preset -> preset,
+                                ModelOrder.OverlayNames.NONE))
                         .compose(_ -> request.end())));
         router.delete("/api/delete")
                 .handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_BYTES))
@@ -55,13 +59,30 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
 
     private Future<?> pull(RoutingContext request, ObjectNode body) {
         var lines = new ProgressLines(request, body);
-        String proof = request.request().getHeader(LocalProof.HEADER);
-        String token = Objects.requireNonNullElse(request.request().getHeader(LocalProof.TOKEN_HEADER), "");
         return lines.endWith(bodies.onWorker(request, () -> {
-                    boolean isLocal = LocalProof.isValid(proof);
-                    return new ModelOrder.Pull(name(body, "model"), isLocal, isLocal ? token : "", lines::tell);
+                    boolean isLocal = isLocal(request);
+                    return new ModelOrder.Pull(name(body, "model"), isLocal, hubToken(request, isLocal), lines::tell);
                 })
                 .compose(this::order));
+    }
+
+    /** It blocks. */
+    private static boolean isLocal(RoutingContext request) throws IOException {
+        return LocalProof.isValid(request.request().getHeader(LocalProof.HEADER));
+    }
+
+    private static String hubToken(RoutingContext request, boolean isLocal) {
+        return isLocal ? Objects.requireNonNullElse(request.request().getHeader(LocalProof.TOKEN_HEADER), "") : "";
+    }
+
+    /** It blocks. */
+    private static ModelOrder.OverlayNames overlays(RoutingContext request, ObjectNode body) throws IOException {
+        boolean isLocal = isLocal(request);
+        return new ModelOrder.OverlayNames(
+                Modelfile.optional(body, "adapter").strip(),
+                Modelfile.optional(body, "draft").strip(),
+                isLocal,
+                hubToken(request, isLocal));
     }
 
     /** As in Ollama, a model that the swarm lacks is pulled first. */
@@ -72,7 +93,8 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
                         () -> new ModelOrder.Copy(
                                 name(body, "model"),
                                 name(body, "from"),
-                                Modelfile.read(body, note -> lines.tell(new ModelOrder.Step(note, 0, 0)))))
+                                Modelfile.read(body, note -> lines.tell(new ModelOrder.Step(note, 0, 0))),
+                                overlays(request, body)))
                 .compose(copy -> order(copy)
                         .recover(failure -> failure instanceof ApiException refusal && refusal.status() == 404
                                 ? order(new ModelOrder.Pull(copy.original(), false, "", lines::tell))

@@ -76,7 +76,7 @@ final class Modelfile {
         return name.equals("num_ctx") ? value > 0 && value == (int) value : ModelPreset.takes(name, value);
     }
 
-    private static String optional(JsonNode body, String name) {
+    static String optional(JsonNode body, String name) {
         return Fields.isGiven(body.path(name)) ? Fields.text(body, "", name) : "";
     }
 

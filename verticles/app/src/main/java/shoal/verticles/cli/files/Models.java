@@ -65,6 +65,11 @@ public final class Models {
             if (!(ofSwarm(name, environment) instanceof ListedModel listed)) {
                 return resolver.resolve(name);
             }
+            if (listed.files().overlays().adapter() != null) {
+                throw new IOException(listed.entry().name()
+                        + " has a LoRA adapter, which only the swarm applies. Ask it with: shoal run "
+                        + listed.entry().name());
+            }
             // A published model is opened in the hub's cache, where it has its publisher's file name and its projector
             // beside it.
             boolean isPublished = resolver.isOnHub(listed.entry().source());

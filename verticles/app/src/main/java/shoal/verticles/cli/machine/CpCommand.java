@@ -34,10 +34,28 @@ public final class CpCommand extends ModelsCommand {
             description = "A default of the copy, such as temperature=0.2 or num_ctx=4096.")
     private Map<String, Double> parameters = new LinkedHashMap<>();
 
+    @Option(
+            names = "--adapter",
+            paramLabel = "FILE",
+            description = "A LoRA adapter for the copy: a GGUF file, PEFT's folder, or hf.co/OWNER/REPO.")
+    private @Nullable String adapter;
+
+    @Option(
+            names = "--draft",
+            paramLabel = "FILE",
+            description = "Gemma 4's draft file, which makes the copy's answers faster.")
+    private @Nullable String draft;
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         String original = swarm.require(model).path("name").asString();
         ObjectNode body = SwarmModels.about(name).put("from", original).put("system", system);
+        if (adapter != null) {
+            body.put("adapter", SwarmModels.forMachine(adapter));
+        }
+        if (draft != null) {
+            body.put("draft", SwarmModels.forMachine(draft));
+        }
         for (Map.Entry<String, Double> each : parameters.entrySet()) {
             if (!each.getKey().equals("num_ctx") && !ModelPreset.takes(each.getKey(), each.getValue())) {
                 throw new IOException(

@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -56,12 +58,21 @@ public final class CreateCommand extends ModelsCommand {
         } catch (MalformedException wrong) {
             throw new MalformedException(file + ": " + wrong.getMessage(), wrong);
         }
-        body.put("from", source(file, body.path("from").asString()));
+        for (String key : List.of("from", "adapter", "draft")) {
+            if (body.has(key)) {
+                body.put(
+                        key,
+                        source(
+                                file,
+                                key.toUpperCase(Locale.ROOT),
+                                body.path(key).asString()));
+            }
+        }
         return SwarmModels.starting(store);
     }
 
     /** A path is relative to the Modelfile's folder. What is no file there is a model's name. */
-    static String source(Path modelfile, String from) throws IOException {
+    static String source(Path modelfile, String instruction, String from) throws IOException {
         try {
             Path beside = modelfile
                     .toAbsolutePath()
@@ -71,7 +82,7 @@ public final class CreateCommand extends ModelsCommand {
                 return beside.toString();
             }
             if (from.matches("(?s)(\\.{0,2}|~|\\w:)[/\\\\].*")) {
-                throw new IOException(modelfile + ": FROM names " + beside
+                throw new IOException(modelfile + ": " + instruction + " names " + beside
                         + ", which does not exist. A path begins at the Modelfile's folder.");
             }
         } catch (InvalidPathException noPath) {

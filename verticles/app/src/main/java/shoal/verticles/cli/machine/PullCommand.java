@@ -3,9 +3,11 @@ package shoal.verticles.cli.machine;
 import java.io.IOException;
 import java.util.List;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.hub.ModelResolver;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -20,11 +22,17 @@ public final class PullCommand extends ModelsCommand {
                     "A name from shoal search, hf.co/OWNER/REPO (perhaps with a type such as :Q4_K_M), or a file or folder here.")
     private List<String> models = List.of();
 
+    @Option(names = "--draft", description = "Also add the draft file that is published with a Gemma 4 model.")
+    private boolean withDraft;
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         for (String model : models) {
             JsonNode entry = swarm.pull(model, json);
-            DraftOffer offer = DraftOffer.of(entry, swarm.all(), store.words());
+            if (withDraft && !entry.path("has_draft_file").asBoolean(false)) {
+                entry = addDraftFile(swarm, model, entry);
+            }
+            DraftOffer offer = swarm.offer(model, entry, store);
             if (offer != null && models.contains(offer.name())) {
                 offer = null; // Its turn is still to come.
             }
@@ -43,6 +51,19 @@ public final class PullCommand extends ModelsCommand {
                 }
             }
         }
+    }
+
+    private static JsonNode addDraftFile(SwarmModels swarm, String typed, JsonNode pulled)
+            throws IOException, InterruptedException {
+        String name = pulled.path("name").asString();
+        if (!(DraftOffer.draftFile(typed, pulled) instanceof ModelResolver.DraftFile file)) {
+            throw new IOException(
+                    "the swarm has " + name
+                            + ", but no draft file of Gemma 4 was found with it. If you have one: shoal cp MODEL NAME --draft FILE");
+        }
+        SwarmModels.note("adding " + file.name() + " (" + ByteSize.text(file.size()) + ")");
+        String _ = swarm.create(name, SwarmModels.about(name).put("from", name).put("draft", file.name()));
+        return swarm.require(name);
     }
 
     @Override

@@ -127,10 +127,20 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
         JsonNode entry = known != null && !(ModelResolver.isPath(typed) && typed.matches("(?is).*([/\\\\].*|\\.gguf)"))
                 ? known
                 : pullOrSuggest(typed);
-        if (known == null && DraftOffer.of(entry, all(), store.words()) instanceof DraftOffer offer) {
+        if (known == null && offer(typed, entry, store) instanceof DraftOffer offer) {
             System.err.println(offer.text());
         }
         return entry.path("name").asString();
+    }
+
+    /** What could make a pulled model's answers faster; null if nothing is known, or the swarm has it. */
+    @Nullable DraftOffer offer(String typed, JsonNode pulled, SwarmStoreOption store) throws IOException, InterruptedException {
+        if (pulled.path("has_draft_file").asBoolean(false)) {
+            return null;
+        }
+        return DraftOffer.draftFile(typed, pulled) instanceof ModelResolver.DraftFile file
+                ? DraftOffer.ofFile(file, typed, store.words())
+                : DraftOffer.of(pulled, all(), store.words());
     }
 
     /** A bare name that cannot be pulled is most likely one of the swarm's, misspelt. */
@@ -157,17 +167,10 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
                 () -> System.err.println("\nThe pull goes on: shoal list shows how far it is, shoal rm ends it."));
         Runtime.getRuntime().addShutdownHook(goesOn);
         try {
-            // The machine has another working directory.
             page.call(
                     "POST",
                     "/api/pull",
-                    about(
-                            ModelResolver.isPath(typed)
-                                    ? Home.path(typed)
-                                            .toAbsolutePath()
-                                            .normalize()
-                                            .toString()
-                                    : typed),
+                    about(forMachine(typed)),
                     PullHeaders.of(
                             machine,
                             ModelResolver.isPath(typed) ? Map.of() : System.getenv(),
@@ -201,12 +204,25 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
         return require(typed);
     }
 
+    /** The machine has another working directory, so it is told a file's whole path. */
+    static String forMachine(String typed) throws IOException {
+        if (typed.isBlank()) {
+            throw new IOException("the name is empty. Give a file, a folder or hf.co/OWNER/REPO.");
+        }
+        return ModelResolver.isPath(typed)
+                ? Home.path(typed).toAbsolutePath().normalize().toString()
+                : typed;
+    }
+
     /** Returns a line that says what was made. @param body of {@code /api/create} */
     public String create(String name, ObjectNode body) throws IOException, InterruptedException {
         boolean replaces = named(name)
                 .filter(entry -> ModelName.areSame(entry.path("name").asString(), name))
                 .isPresent();
-        page.call("POST", "/api/create", body.put("model", name), Map.of(), step -> {
+        Map<String, String> headers = body.has("adapter") || body.has("draft")
+                ? PullHeaders.of(machine, System.getenv(), SwarmModels::note)
+                : Map.of();
+        page.call("POST", "/api/create", body.put("model", name), headers, step -> {
             if (!step.path("status").asString("").equals("success")) {
                 note(step.path("status").asString(""));
             }
@@ -215,7 +231,7 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
         return ErrorLine.printable(
                 ModelName.areSame(name, original)
                         ? name + " is changed"
-                        : name + " is a copy of " + original
+                        : name + " is a copy of " + original + (body.has("adapter") ? " with the adapter" : "")
                                 + (replaces ? ", in place of the model that had this name" : ""));
     }
 

@@ -93,7 +93,7 @@ final class ChatImages {
             System.err.println("(reading " + name + ": " + file.width() + " × " + file.height() + " pixels, "
                     + image.grid().tokens() + " tokens)");
             vectors.computeIfAbsent(
-                    image, _ -> projector.encode(projector.config().resize(file.decode(), image.grid()), cancelled));
+                    image, _ -> projector.encode(projector.config().resize(file.decode(), image), cancelled));
             pending += marks.of(images.size());
             images.add(image);
             names.add(name);

@@ -13,8 +13,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.convert.ModelConverter;
+import shoal.bridge.convert.ProjectorConverter;
 import shoal.bridge.make.FileType;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.verticles.cli.common.TransferProgress;
@@ -26,7 +28,8 @@ import tools.jackson.databind.json.JsonMapper;
 /** Converts a safetensors checkpoint to a GGUF file. */
 @Command(
         name = "convert",
-        description = "Convert a safetensors model (Llama, Mistral, Qwen, Gemma, Granite, BERT) to a GGUF file.",
+        description =
+                "Convert a safetensors model (Llama, Mistral, Qwen, Gemma, Granite, SmolLM, BERT) to a GGUF file.",
         mixinStandardHelpOptions = true)
 public final class ConvertCommand implements Callable<Integer> {
     @Parameters(
@@ -65,19 +68,22 @@ public final class ConvertCommand implements Callable<Integer> {
                 Models.checkpoint(modelName, wanted, out.toAbsolutePath().resolveSibling(""));
         var progress = new TransferProgress(false);
         String label = String.valueOf(out.getFileName());
+        Path projector;
         try {
             ModelConverter.convert(
                     source.folder(), out, source.type(), (done, total) -> progress.tell(label, done, total, Map.of()));
+            Path beside = out.resolveSibling(ProjectorNames.forModel(label));
+            projector = ProjectorConverter.convert(source.folder(), beside, source.type()) ? beside : null;
         } catch (MalformedException refused) {
             throw new MalformedException(modelName + ": " + refused.getMessage(), refused);
         } finally {
             progress.endLine();
         }
-        report();
+        report(projector);
         return CommandLine.ExitCode.OK;
     }
 
-    private void report() throws IOException {
+    private void report(@Nullable Path projector) throws IOException {
         try (ModelFile file = ModelFile.open(out)) {
             var types = new TreeMap<GgmlType, Integer>();
             file.header().tensors().forEach(tensor -> types.merge(tensor.type(), 1, Integer::sum));
@@ -86,6 +92,9 @@ public final class ConvertCommand implements Callable<Integer> {
             result.put("architecture", file.header().architecture());
             result.put("bytes", file.sizeBytes());
             result.put("tensor_types", types);
+            if (projector != null) {
+                result.put("projector", projector.toString());
+            }
             System.out.println(
                     json
                             ? JsonMapper.shared().writeValueAsString(result)
@@ -96,6 +105,9 @@ public final class ConvertCommand implements Callable<Integer> {
                                     file.header().architecture(),
                                     file.sizeBytes(),
                                     types));
+            if (projector != null && !json) {
+                System.out.println(projector + "  its projector, for pictures");
+            }
         }
     }
 }

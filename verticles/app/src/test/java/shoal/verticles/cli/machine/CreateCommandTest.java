@@ -16,12 +16,12 @@ class CreateCommandTest {
         Path modelfile = folder.resolve("Modelfile");
         String model = Files.createFile(folder.resolve("my model.gguf")).toString();
         for (String from : List.of("my model.gguf", "./my model.gguf", model)) {
-            assertEquals(model, CreateCommand.source(modelfile, from));
+            assertEquals(model, CreateCommand.source(modelfile, "FROM", from));
         }
-        assertEquals(folder.toString(), CreateCommand.source(modelfile, "."));
+        assertEquals(folder.toString(), CreateCommand.source(modelfile, "FROM", "."));
         for (String name : List.of("qwen3:8b", "hf.co/a/b:Q4_K_M", "pulled.gguf")) {
-            assertEquals(name, CreateCommand.source(modelfile, name));
+            assertEquals(name, CreateCommand.source(modelfile, "FROM", name));
         }
-        assertThrows(IOException.class, () -> CreateCommand.source(modelfile, "./other.gguf"));
+        assertThrows(IOException.class, () -> CreateCommand.source(modelfile, "FROM", "./other.gguf"));
     }
 }

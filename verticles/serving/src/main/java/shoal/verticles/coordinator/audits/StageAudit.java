@@ -180,7 +180,9 @@ final class StageAudit {
                     choosing,
                     first,
                     before,
-                    rows);
+                    rows,
+                    model.fileRoot(hop.shard()),
+                    model.overlays());
             return audits.recompute(by.auditor, wish).compose(signed -> {
                 if (!signed.claim().isAbout(wanted) || !signed.claim().helpers().isEmpty()) {
                     return Future.failedFuture("the auditor computed something else than it was asked to");

@@ -132,6 +132,9 @@ record GroupFacts(
         if (profile.coordinator().groups().equals("never")) {
             return "coordinator.groups is never";
         }
+        if (!layout.model().overlays().isEmpty()) {
+            return "groups compute no model with an adapter or a draft file";
+        }
         return lessons.busy()
                 .getOrDefault(
                         node.node(), reports.containsKey(node.node()) ? "" : "it has not told that it knows groups");

@@ -96,7 +96,7 @@ public final class ImageChat {
     Pixels pixels(Picture image) {
         try {
             return Objects.requireNonNull(projector)
-                    .resize(Objects.requireNonNull(files.get(image)).decode(), image.grid());
+                    .resize(Objects.requireNonNull(files.get(image)).decode(), image);
         } catch (MalformedException damage) {
             damaged.put(new SentPicture(scope, image), String.valueOf(damage.getMessage()));
             throw refusal(images.indexOf(image), damage);

@@ -11,6 +11,7 @@ import shoal.bridge.generate.RecommendedSampling;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.ModelLayout;
+import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.Presence;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.sampling.Sampler;
@@ -42,6 +43,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
@@ -71,12 +73,21 @@ public record Model(
         String kind,
         long metadataBytes,
         @Nullable Whole whole) {
-    /** The one file of an unsplit model; its name, with its ending, stands for the model's. */
-    record Whole(Gguf header, String name, Hash256 piecesRoot, InfoHash infoHash, long size) {
+    /** The one file of an unsplit model; its name, with its ending, stands for the model's. Its header includes its overlays'. */
+    record Whole(Gguf header, String name, Hash256 piecesRoot, InfoHash infoHash, long size, Overlays overlays) {
+        Hash256 identity() {
+            return overlays.identity(piecesRoot);
+        }
+
+        long sizeWithOverlays() {
+            return size
+                    + overlays.all().stream().mapToLong(Frame.FileEntry::size).sum();
+        }
+
         ModelManifest manifest(SplitPlan plan) {
             return plan.manifest(plan.shards().stream()
                     .map(part -> new SplitPlan.ShardFile(
-                            name + "." + part.layers(), piecesRoot, infoHash, plan.tensorBytes(part)))
+                            name + "." + part.layers(), identity(), infoHash, plan.tensorBytes(part)))
                     .toList());
         }
     }
@@ -89,7 +100,7 @@ public record Model(
                     VocabularyFile.manifest(vocabulary.header()),
                     Architectures.config(vocabulary.header()),
                     Architectures.layout(vocabulary.header()),
-                    NodeNeeds.of(vocabulary.header()),
+                    NodeNeeds.of(vocabulary.header(), Overlays.NONE),
                     tokenizer,
                     chat(vocabulary.header(), tokenizer, preset),
                     FillInTheMiddle.of(vocabulary.header(), tokenizer),
@@ -114,20 +125,53 @@ public record Model(
     public static Model cut(
             Path file, String name, Hash256 piecesRoot, InfoHash infoHash, int stages, ModelPreset preset)
             throws IOException {
-        try (ModelFile whole = SplitSet.joinedName(file.toString()) == null
+        return cut(
+                file,
+                new Frame.FileEntry(infoHash.hash(), piecesRoot, name, 0),
+                Overlays.NONE,
+                List.of(),
+                stages,
+                preset);
+    }
+
+    /** Opens a model's file of which the header is here; of a set, all parts must be. */
+    public static ModelFile openHeader(Path file) throws IOException {
+        return SplitSet.joinedName(file.toString()) == null
                 ? ModelFile.openSparse(file, Presence.ALL)
-                : ModelFile.open(file)) {
-            Gguf header = whole.header();
+                : ModelFile.open(file);
+    }
+
+    /** @param overlayFiles where the overlays lie */
+    static Model cut(
+            Path file,
+            Frame.FileEntry weights,
+            Overlays overlays,
+            List<Path> overlayFiles,
+            int stages,
+            ModelPreset preset)
+            throws IOException {
+        try (ModelFile whole = openHeader(file)) {
+            Gguf header = OverlaidModel.of(whole, overlayFiles).header();
             ModelConfig config = Architectures.config(header);
-            SplitPlan plan =
-                    SplitPlanner.plan(header, piecesRoot, name, whole.sizeBytes(), Math.min(stages, config.layers()));
-            var origin = new Whole(header, name, piecesRoot, infoHash, whole.sizeBytes());
+            var origin = new Whole(
+                    header,
+                    weights.name(),
+                    weights.piecesRoot(),
+                    new InfoHash(weights.infoHash()),
+                    whole.sizeBytes(),
+                    overlays);
+            SplitPlan plan = SplitPlanner.plan(
+                    header,
+                    origin.identity(),
+                    origin.name(),
+                    origin.sizeWithOverlays(),
+                    Math.min(stages, config.layers()));
             Tokenizer tokenizer = Tokenizers.of(header);
             return new Model(
                     origin.manifest(plan),
                     config,
                     Architectures.layout(header),
-                    NodeNeeds.of(header),
+                    NodeNeeds.of(header, overlays),
                     tokenizer,
                     chat(header, tokenizer, preset),
                     FillInTheMiddle.of(header, tokenizer),
@@ -164,7 +208,8 @@ public record Model(
         if (file == null) {
             throw new IllegalStateException("shards of " + name() + " are files, which can't be cut anew");
         }
-        SplitPlan plan = SplitPlanner.plan(file.header(), file.piecesRoot(), file.name(), file.size(), ranges);
+        SplitPlan plan =
+                SplitPlanner.plan(file.header(), file.identity(), file.name(), file.sizeWithOverlays(), ranges);
         return new Model(
                 file.manifest(plan),
                 config,
@@ -179,6 +224,27 @@ public record Model(
                 kind,
                 metadataBytes,
                 file);
+    }
+
+    public Overlays overlays() {
+        return whole == null ? Overlays.NONE : whole.overlays();
+    }
+
+    /** Of the file that has the shard. With overlays, the shard's own root is only the name of its stages. */
+    public Hash256 fileRoot(ModelManifest.Shard shard) {
+        return whole == null ? shard.piecesRoot() : whole.piecesRoot();
+    }
+
+    /** Of the file that it is, or that it was split from. */
+    public Hash256 weightsRoot() {
+        return whole == null ? manifest.modelRoot() : whole.piecesRoot();
+    }
+
+    /** Whether any of its stages computes with this file. */
+    public boolean reads(Hash256 file) {
+        return manifest.shards().stream().anyMatch(shard -> fileRoot(shard).equals(file))
+                || overlays().all().stream()
+                        .anyMatch(overlay -> overlay.piecesRoot().equals(file));
     }
 
     /** Of the file that has the shard, in bytes. */

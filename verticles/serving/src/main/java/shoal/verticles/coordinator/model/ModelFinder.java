@@ -13,15 +13,16 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
-import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Fetches;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
@@ -41,6 +42,7 @@ public final class ModelFinder {
     private final ModelPreset preset;
     private final @Nullable String source;
     private final Frame.@Nullable FileEntry given;
+    private final Overlays overlays;
 
     /** The name or hash of the model at a bootstrap; null for the only one there. */
     private @Nullable String wanted;
@@ -50,6 +52,7 @@ public final class ModelFinder {
     public ModelFinder(
             Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, ModelOrigin origin) {
         given = origin.weights();
+        overlays = origin.overlays();
         source = origin.source();
 
         this.preset = preset;
@@ -167,15 +170,17 @@ public final class ModelFinder {
         int stages = profile.coordinator().nodes();
         ModelPreset served = Catalogue.withSampling(preset, Objects.requireNonNullElse(source, file.name()));
         return bus.ask(Addresses.FETCH, wish)
-                .compose(fetched -> vertx.executeBlocking(() -> isCut
-                        ? Model.cut(
-                                fetched.path(),
-                                file.name(),
-                                fetched.piecesRoot(),
-                                new InfoHash(file.infoHash()),
-                                stages,
-                                served)
-                        : Model.read(fetched.path(), served)));
+                .compose(fetched -> Fetches.whole(bus, overlays)
+                        .compose(paths -> vertx.executeBlocking(() -> isCut
+                                ? Model.cut(
+                                        fetched.path(),
+                                        new Frame.FileEntry(
+                                                file.infoHash(), fetched.piecesRoot(), file.name(), file.size()),
+                                        overlays,
+                                        paths,
+                                        stages,
+                                        served)
+                                : Model.read(fetched.path(), served))));
     }
 
     /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */

@@ -2,6 +2,7 @@ package shoal.verticles.coordinator.model;
 
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 
 /**
  * What a machine knows of its coordinator's model. What is null is looked for at the bootstraps, as the profile says.
@@ -13,7 +14,8 @@ public record ModelOrigin(
         Frame.@Nullable FileEntry weights,
         Frame.@Nullable FileEntry projector,
         long rosterBytes,
-        @Nullable String source) {
+        @Nullable String source,
+        Overlays overlays) {
 
-    public static final ModelOrigin BOOTSTRAP = new ModelOrigin(null, null, 0, null);
+    public static final ModelOrigin BOOTSTRAP = new ModelOrigin(null, null, 0, null, Overlays.NONE);
 }

@@ -1,20 +1,26 @@
 package shoal.verticles.coordinator.model;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import shoal.bridge.model.PictureRow;
 import shoal.bridge.model.arch.Architectures;
+import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.wire.Overlays;
 
 /**
  * What a node's version of Shoal must know to compute a model.
  *
  * @param newerTypes whether it has tensor types that came with the list of families in a node's capabilities
+ * @param abilities the tensor types and features that came later still, which a node lists with its families
  */
-public record NodeNeeds(String architecture, boolean embeds, boolean newerTypes, ExpertRegistry experts) {
+public record NodeNeeds(
+        String architecture, boolean embeds, boolean newerTypes, ExpertRegistry experts, List<String> abilities) {
     /** Every node meets these. */
     public static final NodeNeeds NONE = new NodeNeeds("llama", false, false);
 
@@ -39,17 +45,30 @@ public record NodeNeeds(String architecture, boolean embeds, boolean newerTypes,
             "gemma-embedding");
 
     public NodeNeeds(String architecture, boolean embeds, boolean newerTypes) {
-        this(architecture, embeds, newerTypes, ExpertRegistry.NONE);
+        this(architecture, embeds, newerTypes, ExpertRegistry.NONE, List.of());
     }
 
     /** A vocabulary file has no tensors, so the model's file type counts too. */
-    static NodeNeeds of(Gguf header) {
-        boolean newerTypes = Stream.concat(
+    static NodeNeeds of(Gguf header, Overlays overlays) {
+        List<String> types = Stream.concat(
                         Stream.of(LayerWeights.kind(header)),
                         header.tensors().stream().map(tensor -> tensor.type().name()))
-                .anyMatch(type -> type.matches("IQ[123]_.*"));
+                .distinct()
+                .toList();
+        var abilities = new ArrayList<>(types);
+        abilities.retainAll(Abilities.LISTED);
+        if (!overlays.isEmpty()) {
+            abilities.add(Abilities.OVERLAYS);
+        }
+        if (PictureRow.isIdefics(header)) {
+            abilities.add(Abilities.IDEFICS);
+        }
         return new NodeNeeds(
-                header.architecture(), Architectures.pooling(header) != null, newerTypes, ExpertRegistry.of(header));
+                header.architecture(),
+                Architectures.pooling(header) != null,
+                types.stream().anyMatch(type -> type.matches("IQ[123]_.*")),
+                ExpertRegistry.of(header),
+                abilities);
     }
 
     /** Why the node cannot compute the model, as a sentence without a full stop; empty if it can. */
@@ -77,6 +96,11 @@ public record NodeNeeds(String architecture, boolean embeds, boolean newerTypes,
         }
         if (!(lists ? node.architectures() : UNLISTED).contains(architecture)) {
             return architecture + " models";
+        }
+        for (String ability : abilities) {
+            if (!node.architectures().contains(ability)) {
+                return ability.equals(Abilities.OVERLAYS) ? "adapters and draft files" : ability + " models";
+            }
         }
         return newerTypes && !lists ? "IQ1, IQ2 and IQ3 tensors" : "";
     }

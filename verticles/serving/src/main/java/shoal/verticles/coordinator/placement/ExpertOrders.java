@@ -80,7 +80,7 @@ public final class ExpertOrders {
                 .toList();
         return model.manifest().shards().stream()
                 .map(shard -> new Command.ShareExperts(
-                        shard.piecesRoot(),
+                        model.fileRoot(shard),
                         model.isUnsplit() ? model.name() : "shard-" + shard.index() + ".gguf",
                         model.fileSize(shard),
                         share,

@@ -357,7 +357,7 @@ public final class Placer {
 
     /** A role's process has no such limits, and does not answer. */
     public Future<?> learnDisks(Model model) {
-        return bus.ask(Addresses.DISK_LIMITS, model.manifest().modelRoot())
+        return bus.ask(Addresses.DISK_LIMITS, model.weightsRoot())
                 .map(limits -> diskLimits = limits)
                 .otherwiseEmpty();
     }
@@ -463,7 +463,7 @@ public final class Placer {
                     .filter(has -> has.piecesRoot().equals(shard.piecesRoot())
                             && has.layers().last() < model.config().layers())
                     .forEach(has -> loaded.add(has.layers()));
-            if (node.onDisk().contains(shard.piecesRoot())) {
+            if (node.onDisk().contains(model.fileRoot(shard))) {
                 onDisk.add(model.isUnsplit() ? new LayerRange(0, model.config().layers() - 1) : shard.layers());
             }
         }
@@ -515,7 +515,7 @@ public final class Placer {
             boolean loaded = node.loaded().stream()
                     .anyMatch(has -> has.piecesRoot().equals(shard.piecesRoot())
                             && has.layers().contains(layers));
-            if (loaded || node.hasOnDisk(shard.piecesRoot(), layers)) {
+            if (loaded || node.hasOnDisk(model.fileRoot(shard), layers)) {
                 held.add(part);
             }
         }

@@ -83,10 +83,11 @@ public final class ShardLoads {
                 shard,
                 model.name(),
                 wish.layers(),
-                file.piecesRoot(),
+                model.fileRoot(file),
                 model.fileSize(file),
                 finder.linkForNodes(),
-                wish.urgency());
+                wish.urgency(),
+                model.overlays());
         bus.tell(
                 Addresses.MILESTONE,
                 new Local.Reached(
@@ -130,7 +131,7 @@ public final class ShardLoads {
         // The command must name the shard id under which the layers were asked for.
         List<Integer> coming = running.stream()
                 .filter(sent -> sent.node().equals(node)
-                        && root.equals(sent.load().infoHash())
+                        && root.equals(sent.load().stageHash())
                         && layers.equals(sent.load().layers()))
                 .map(sent -> sent.load().shardId())
                 .distinct()

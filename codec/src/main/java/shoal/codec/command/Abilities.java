@@ -1,0 +1,16 @@
+package shoal.codec.command;
+
+import java.util.List;
+
+/** What a node lists beside its model families, since older nodes of those families lack it. Tensor types go by their names. */
+public final class Abilities {
+    public static final String OVERLAYS = "overlays";
+
+    /** Llama models that take pictures. */
+    public static final String IDEFICS = "idefics3";
+
+    /** Those of this version. */
+    public static final List<String> LISTED = List.of(OVERLAYS, IDEFICS, "Q1_0", "Q2_0", "NVFP4");
+
+    private Abilities() {}
+}
