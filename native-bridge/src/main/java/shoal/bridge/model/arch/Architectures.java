@@ -19,6 +19,7 @@ import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.TensorPlaces;
 
 /** Finds the architecture of a file, and opens its layers as a {@link Stage}. */
 public final class Architectures {
@@ -45,6 +46,10 @@ public final class Architectures {
             if (architecture.name().equals(name)) {
                 return architecture;
             }
+        }
+        if (name.equals(TensorPlaces.DRAFT_FILE)) {
+            throw new MalformedException(
+                    "this file only drafts for a Gemma 4 model. Give it to that model: shoal cp MODEL NAME --draft FILE");
         }
         throw MalformedException.listing(
                 "architecture " + name + " is not supported; supported are ",

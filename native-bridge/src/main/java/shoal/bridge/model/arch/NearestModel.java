@@ -2,7 +2,6 @@ package shoal.bridge.model.arch;
 
 import java.util.List;
 import java.util.regex.Pattern;
-import shoal.codec.gguf.TensorPlaces;
 
 /** Suggests a file that runs to someone whose model does not: one of the same maker or design, or else a general one. */
 final class NearestModel {
@@ -30,9 +29,7 @@ final class NearestModel {
     private NearestModel() {}
 
     static String advice(String architecture) {
-        if (architecture.equals(TensorPlaces.DRAFT_FILE)) {
-            return "This file only drafts for a Gemma 4 model. Give it to that model: shoal cp MODEL NAME --draft FILE";
-        }
+
         Relative nearest = RELATIVES.stream()
                 .filter(each -> Pattern.compile(each.architectures())
                         .matcher(architecture)

@@ -229,7 +229,10 @@ public final class ModelResolver {
                         if (path.matches("(?i)(mtp/)?mtp-gemma-4[^/]*\\.gguf")) {
                             found.add(new DraftFile(
                                     address == null
-                                            ? source.root().resolve(path).toString()
+                                            ? source.root()
+                                                    .resolve(path)
+                                                    .normalize()
+                                                    .toString()
                                             : "hf.co/" + address.repository() + "/" + path,
                                     source.size(path)));
                         }

@@ -77,7 +77,9 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
             HeaderCheck.require(model, List.of(file));
             return file;
         } catch (MalformedException | IOException unfit) {
-            throw new CommandException(ErrorCode.MALFORMED, source.shown() + ": " + Host.reason(unfit));
+            String named = source.shown() + ": ";
+            String reason = Host.reason(unfit);
+            throw new CommandException(ErrorCode.MALFORMED, reason.startsWith(named) ? reason : named + reason);
         }
     }
 

@@ -70,6 +70,8 @@ public final class ShowCommand extends ModelsCommand {
                     ByteSize.text(shown.path("size").asLong(0)) + " in "
                             + shown.at("/details/quantization_level").asString().replaceFirst("/.*", ""));
         }
+        add.accept("runs with", shown.path("has_adapter").asBoolean(false) ? "a LoRA adapter" : "");
+        add.accept("drafts with", shown.path("has_draft_file").asBoolean(false) ? "its draft file" : "");
         add.accept("context", shown.path("model_info").path(family + ".context_length") + " tokens");
         add.accept("capabilities", joined(shown.path("capabilities"), ", "));
         add.accept("parameters", shown.path("parameters").asString(""));

@@ -136,17 +136,18 @@ abstract class Conversation {
     /** @param typed the part of the question in which a picture's path means that picture */
     final void ask(String question, String typed) throws IOException, InterruptedException {
         failed = true;
-        addNamedImages(typed);
+        String asked = addNamedImages(typed) == 1 ? NamedPictures.withoutLoosePath(question) : question;
         if (!messages.isEmpty() && messages.getLast() == stoppedEmpty) {
             messages.subList(messages.size() - 2, messages.size()).clear();
         }
-        Map<String, Object> message = ChatPrompt.message("user", question);
-        message.put("content", withImages(question));
+        Map<String, Object> message = ChatPrompt.message("user", asked);
+        message.put("content", withImages(asked));
         messages.add(message);
         answer();
     }
 
-    private void addNamedImages(String text) throws IOException, InterruptedException {
+    /** Returns how many it has added. */
+    private int addNamedImages(String text) throws IOException, InterruptedException {
         List<Path> named = NamedPictures.in(text);
         if (named.isEmpty()) {
             if (NamedPictures.meantIn(text).orElse(null) instanceof String missing && sees()) {
@@ -164,7 +165,9 @@ abstract class Conversation {
                 dropWaitingImages(); // The message is typed again, with all its paths.
                 throw failure;
             }
+            return named.size();
         }
+        return 0;
     }
 
     private void answer() {

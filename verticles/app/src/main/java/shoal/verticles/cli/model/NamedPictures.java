@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
@@ -12,6 +13,9 @@ final class NamedPictures {
     private static final Pattern ENDING = Pattern.compile("(?i)\\.(png|jpe?g|webp|gif|bmp)(?![\\w/\\\\]|\\.\\w)");
     private static final String BEFORE_PATH = " \t\"'`‘“(<[=:,";
     private static final int MAX_LENGTH = 300;
+    private static final String PATH = "(\\S.{0," + MAX_LENGTH + "}?(?:" + ENDING + ")[\"'’”]?)";
+    private static final Pattern LOOSE_BEFORE = Pattern.compile(PATH + "\\s+(?=[\\p{Lu}\\p{Lo}])");
+    private static final Pattern LOOSE_BEHIND = Pattern.compile("(?<=[?.!])\\s+(?!.*[?.!]\\s)" + PATH + "\\s*$");
 
     /** Each is looked for on disk at several lengths. */
     private static final int MAX_NAMES = 100;
@@ -39,6 +43,22 @@ final class NamedPictures {
                 .map(path -> path.toAbsolutePath().normalize())
                 .distinct()
                 .toList();
+    }
+
+    /**
+     * The question without a path that stands before its first sentence or behind its last, as a dragged file does. Such a
+     * path is no part of what is asked, and leads a small model astray.
+     */
+    static String withoutLoosePath(String question) {
+        Matcher before = LOOSE_BEFORE.matcher(question);
+        if (before.lookingAt() && ChatImages.find(before.group(1)).isPresent()) {
+            return question.substring(before.end());
+        }
+        Matcher behind =
+                LOOSE_BEHIND.matcher(question).region(Math.max(0, question.length() - MAX_LENGTH), question.length());
+        return behind.find() && ChatImages.find(behind.group(1)).isPresent()
+                ? question.substring(0, behind.start())
+                : question;
     }
 
     /** The first word that can only be meant as a picture's path. */

@@ -13,6 +13,22 @@ import org.junit.jupiter.params.provider.CsvSource;
 class NamedPicturesTest {
     @ParameterizedTest
     @CsvSource(delimiter = '~', quoteCharacter = '^', textBlock = """
+            D/a.png What is this? ~ What is this?
+            'D/my b.JPG'  Read it. ~ Read it.
+            Look. What is this? D/my\\ b.JPG ~ Look. What is this?
+            D/a.png is dark. ~ D/a.png is dark.
+            What is in D/a.png ~ What is in D/a.png
+            D/c.png What is this? ~ D/c.png What is this?
+            """)
+    void dropsAPathThatIsNoPartOfASentence(String message, String asked, @TempDir Path folder) throws IOException {
+        Files.createFile(folder.resolve("a.png"));
+        Files.createFile(folder.resolve("my b.JPG"));
+        String prefix = folder.toString().replace('\\', '/') + "/";
+        assertEquals(asked.replace("D/", prefix), NamedPictures.withoutLoosePath(message.replace("D/", prefix)));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '~', quoteCharacter = '^', textBlock = """
             What is in D/a.png? ~ a.png
             D/a.png, D/a.png and (D/my b.JPG). ~ a.png;my b.JPG
             See 'D/my b.JPG' ~ my b.JPG
