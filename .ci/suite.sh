@@ -173,3 +173,10 @@ run_family() { # FAMILY: records llama.cpp's results on the family's tiny random
     "-Dtest=$([ "$1" = gemma4-assistant ] && echo GemmaAssistantTest || echo HybridFamiliesTest,GgmlModelsTest)" &&
     echo "$1 agrees with llama.cpp. Commit native-bridge/src/test/resources/families/$1.json."
 }
+
+run_smollm3() { # a trained model that thinks and calls tools, and is too slow for the suite
+  need_maven
+  cd "$home" || exit
+  mvn -B -ntp -pl verticles/app -am verify -Dtest=none -Dit.test=SmolLm3Trial \
+    -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false
+}
