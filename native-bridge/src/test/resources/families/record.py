@@ -22,8 +22,10 @@ ASSISTANT = "gemma4-assistant"
 # The first is shorter than a tiny model's window or sparse choice, and the second exceeds them.
 PROMPTS = [
     "Shoals swim on the tide",
-    "Every evening the keeper of the light climbs 112 steps, trims the wick, and writes the weather into a green book. "
-    "Then she waits for the boats.",
+    (
+        "Every evening the keeper of the light climbs 112 steps, trims the wick, and writes the weather into a green book. "
+        "Then she waits for the boats."
+    ),
 ]
 STEPS = 6
 

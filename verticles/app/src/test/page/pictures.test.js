@@ -17,6 +17,7 @@ await page.goto(new URL("/", api).href);
 after(() => browser.close());
 
 // The page saves a picture anew, so the tokens may differ from those recorded.
+/** @type {Record<string, RegExp>} */
 const expected = { "word.png": /ocean/i, "colour.png": /green/ };
 
 for (const { picture, question } of JSON.parse(readFileSync(`${folder}/pictures.json`, "utf8")).cases) {

@@ -1,7 +1,7 @@
 """Records what transformers and PEFT answer with trained models, beside this file. The tests hold Shoal to it.
 
-    pip install torch transformers==5.27.1 peft pillow
-    python record.py pictures adapter thinking
+pip install torch transformers==5.27.1 peft pillow
+python record.py pictures adapter thinking
 """
 
 import json
