@@ -241,7 +241,7 @@ class HouseTest {
                 "verticles.web");
         may("verticles.swarm", "verticles.models", "codec.models");
         may("verticles.swarm", "verticles.coordinator.nodes", "verticles.coordinator.placement");
-        may("verticles.models", "verticles.power");
+        may("verticles.models", "verticles.power", "bridge.convert", "bridge.generate");
         may("verticles.hub", "verticles.identity");
         may("codec.audit", "codec.base", "codec.member", "codec.wire");
         may("verticles.proof", "verticles.config", "codec.audit", "codec.base", "codec.wire");
