@@ -66,13 +66,13 @@ final class LlamaArchitecture implements Convertible {
 
     @Override
     public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
-        ModelLayout plain = Convertible.super.layout(config, keys);
+
         return PictureRow.isIdefics(keys.header())
                 ? new ModelLayout.Builder(config)
                         .attentionEverywhere()
                         .pictures(1)
                         .build()
-                : plain;
+                : Convertible.super.layout(config, keys);
     }
 
     @Override

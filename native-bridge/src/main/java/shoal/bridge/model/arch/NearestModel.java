@@ -29,7 +29,6 @@ final class NearestModel {
     private NearestModel() {}
 
     static String advice(String architecture) {
-
         Relative nearest = RELATIVES.stream()
                 .filter(each -> Pattern.compile(each.architectures())
                         .matcher(architecture)

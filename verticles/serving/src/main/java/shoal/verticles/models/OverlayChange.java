@@ -77,9 +77,7 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
             HeaderCheck.require(model, List.of(file));
             return file;
         } catch (MalformedException | IOException unfit) {
-            String named = source.shown() + ": ";
-            String reason = Host.reason(unfit);
-            throw new CommandException(ErrorCode.MALFORMED, reason.startsWith(named) ? reason : named + reason);
+            throw new CommandException(ErrorCode.MALFORMED, source.shown() + ": " + Host.reason(unfit));
         }
     }
 
