@@ -54,6 +54,11 @@ final class TrainedAdapterIT {
                     refused.said().matches("(?s).*is for another model: its .* is \\d+ × \\d+, and this model.*"),
                     refused::said);
 
+            Path text = Files.writeString(directory.resolve("notes.txt"), "This is no adapter at all, but some text.");
+            Program.Running unread =
+                    home.attempt(home.desk, "cp", "smollm2:135m", "wrong", "--adapter", text.toString());
+            assertTrue(unread.said().contains("shoal: notes.txt: this is not a GGUF file"), unread::said);
+
             Path modelfile = Files.write(
                     directory.resolve("Modelfile"),
                     List.of("FROM smollm2:135m", "ADAPTER " + ADAPTER, "PARAMETER temperature 0"));

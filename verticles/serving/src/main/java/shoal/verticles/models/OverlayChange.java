@@ -82,13 +82,22 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
     }
 
     private static void requireKind(Path given, boolean isAdapter) throws IOException {
-        try (ModelFile file = ModelFile.open(given)) {
+        try (ModelFile file = open(given)) {
             if (isAdapter ? !Overlay.isAdapter(file.header()) : !Overlay.isDraftFile(file.header())) {
                 throw new MalformedException(
                         isAdapter
                                 ? "this is no LoRA adapter. Name an adapter's GGUF file, or the folder that PEFT has saved."
                                 : "this is no draft file of Gemma 4. A small model of the same family drafts once it is pulled.");
             }
+        }
+    }
+
+    /** The reader's refusals name the file themselves. */
+    private static ModelFile open(Path given) throws IOException {
+        try {
+            return ModelFile.open(given);
+        } catch (MalformedException unreadable) {
+            throw new CommandException(ErrorCode.MALFORMED, Host.reason(unreadable));
         }
     }
 
