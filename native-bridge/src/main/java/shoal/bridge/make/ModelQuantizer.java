@@ -61,6 +61,7 @@ public final class ModelQuantizer {
             throw new IOException(out + " is the file that is read. Name another one to write.");
         }
         try (ModelFile file = ModelFile.open(in)) {
+            file.header().requireModel();
             var source = new FileSource(file);
             var writer = new ModelWriter(file.header(), request.type, request.pure);
             var types = new TreeMap<GgmlType, Integer>();
