@@ -89,13 +89,13 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
         var step = new ModelOrder.Step(Pulls.BEGINNING, 0, 0);
         while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
             LockSupport.parkNanos(FOLLOW_NANOS);
-            if (own != null && !own.end().isDone()) {
+            if (own != null && !own.end().isDone() && !own.isCancelled()) {
                 step = pulls.report(own)
                         .map(now -> new ModelOrder.Step(now.status(), now.completed(), now.total()))
                         .orElse(step);
                 continue;
             }
-            if (own != null && !own.end().join().isEmpty()) {
+            if (own != null && !own.end().getNow("").isEmpty()) {
                 throw new CommandException(own.end().join());
             }
             Survey survey = gossip.survey();

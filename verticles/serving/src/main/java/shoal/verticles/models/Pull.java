@@ -166,4 +166,9 @@ final class Pull implements ResolveListener {
     void cancel() {
         cancelled = true;
     }
+
+    /** Its thread notices that only with the server's next bytes, or when the download's timeout is up. */
+    boolean isCancelled() {
+        return cancelled;
+    }
 }
