@@ -69,6 +69,12 @@ export class Bulk {
     }
   }
 
+  /** @param {number} index is no longer here, so the peer should turn to another, also in the middle of it */
+  retract(index) {
+    this.uploader.cancel((range) => range.index === index);
+    this.#say({ type: "reject", shardIndex: index });
+  }
+
   /**
    * @param {number} index
    * @param {number} size

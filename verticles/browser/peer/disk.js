@@ -6,7 +6,6 @@ import { mebibytes } from "./errors.js";
 /** @import { Bytes } from "./bytes.js" */
 
 const FOLDER = "shoal-peer";
-const HEAD = 8;
 /** A file has one writer, so each tab of a browser that is in the same swarm takes a file of its own. */
 const MAX_TABS = 8;
 
@@ -70,6 +69,7 @@ export class Disk {
   #quota;
   #release;
   #size = 0;
+  #hasGaps = false;
   /** The room that this file may take before the others are looked at again. */
   #granted = 0;
   /** @type {Promise<void> | undefined} */
@@ -85,9 +85,10 @@ export class Disk {
       if (!release) continue;
       const disk = new Disk(`${id}-${tab}`, quota, release);
       try {
-        /** @type {{size: number, records: [number, number][]}} */
-        const { size, records } = await disk.#call("open", { folder: FOLDER, name: disk.#name });
+        /** @type {{size: number, hasGaps: boolean, records: [number, number][]}} */
+        const { size, hasGaps, records } = await disk.#call("open", { folder: FOLDER, name: disk.#name });
         disk.#size = size;
+        disk.#hasGaps = hasGaps;
         disk.found = new Map(records);
         return disk;
       } catch (failure) {
@@ -120,7 +121,9 @@ export class Disk {
    * @param {Bytes} bytes
    */
   async write(key, bytes) {
-    const size = HEAD + bytes.length;
+    const record = concat([new Uint8Array(Int32Array.of(key, bytes.length).buffer), bytes]);
+    if (this.#hasGaps && (await this.#call("fill", { key, record }))) return;
+    const size = record.length;
     while (this.#size + size > this.#granted) {
       this.#clearing ??= this.#makeRoom(size).finally(() => {
         this.#clearing = undefined;
@@ -128,8 +131,18 @@ export class Disk {
       await this.#clearing;
     }
     this.#size += size;
-    const record = concat([new Uint8Array(Int32Array.of(key, bytes.length).buffer), bytes]);
-    await this.#call("write", { key, record }, [record.buffer]);
+    await this.#call("append", { key, record }, [record.buffer]).catch((failure) => {
+      this.#size -= size;
+      throw failure;
+    });
+  }
+
+  /** @param {number} key */
+  async remove(key) {
+    this.#hasGaps = true;
+    /** @type {number} */
+    const shrunk = await this.#call("remove", { key });
+    this.#size -= shrunk;
   }
 
   /**

@@ -76,6 +76,8 @@ export class Downloader {
   wantsAll = false;
   /** @type {Set<number>} Somebody waits for these. They go first, in this order. */
   urgent = new Set();
+  /** @type {Set<number>} These are likely to be wanted soon. They go next. */
+  ahead = new Set();
   /** @type {Map<Source, Supply>} */
   #supplies = new Map();
   /** @type {Map<number, Set<Supply>>} */
@@ -132,6 +134,7 @@ export class Downloader {
   stop() {
     this.wantsAll = false;
     this.urgent.clear();
+    this.ahead.clear();
     for (const source of this.#supplies.keys()) this.remove(source);
   }
 
@@ -198,9 +201,11 @@ export class Downloader {
     if (source.kind === "http" && this.#host.expectsPeers()) return;
     // Requests leave in bunches, which costs both ends less than one for each shard that comes.
     if (supply.bytes > 0.75 * supply.window) return;
-    for (const index of this.urgent) {
-      if (supply.bytes >= supply.window) return;
-      if (this.#suits(supply, index)) this.#ask(supply, index);
+    for (const wanted of [this.urgent, this.ahead]) {
+      for (const index of wanted) {
+        if (supply.bytes >= supply.window) return;
+        if (this.#suits(supply, index)) this.#ask(supply, index);
+      }
     }
     while (this.wantsAll && !supply.dry && supply.bytes < supply.window) {
       const index = this.#next(supply);

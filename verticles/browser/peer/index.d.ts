@@ -4,6 +4,28 @@ export interface Manifest {
   /** "sha256" or "blake3". */
   hashAlgorithm?: string;
   shards: { size: number; hash?: string; blake3?: string; hashAlgorithm?: string; filename?: string }[];
+  /** The shards of each part of the model. An expert's part is named as in `layer.3.expert.7`. */
+  groups?: Record<string, { shards?: number[] }>;
+  /** Tells the same where `groups` is missing. */
+  tensors?: Record<string, TensorSpan & { group?: string; spans?: TensorSpan[] }>;
+}
+
+interface TensorSpan {
+  shard?: number;
+  shardIndex?: number;
+}
+
+/** One layer's expert, or by a number alone that expert of every layer. */
+export type Expert = number | { layer: number; expert: number };
+
+export interface ExpertStats {
+  /** Experts that were here when `ensureExpert` asked for them. */
+  hits: number;
+  /** Those that `prefetchExperts` had named, and that had not arrived. */
+  late: number;
+  misses: number;
+  /** Shards that have made way for others. */
+  evictions: number;
 }
 
 export interface Options {
@@ -29,6 +51,8 @@ export interface Options {
   uploadBytesPerSecond?: number;
   /** 30. */
   maxPeers?: number;
+  /** With false, this tab meets no tab through its peers, and introduces none. */
+  peerExchange?: boolean;
   /** Requests to one web seed at a time: 4. */
   maxParallel?: number;
   /** How long after joining web seeds wait for peers, unless the trackers know none: 6000. */
@@ -91,11 +115,12 @@ export interface Stats {
   uploaded: number;
   /** Bytes through TURN servers, in both directions and with the protocols' overhead. */
   relayed: number;
+  experts: ExpertStats;
 }
 
 export interface ReadOptions {
   signal?: AbortSignal;
-  /** Whether to wait while no peer has a shard, or to fail with "unavailable". Only `requestShard` fails by default. */
+  /** Whether to wait while no peer has a shard, or to fail with "unavailable". `requestShard` and `ensureExpert` fail by default. */
   wait?: boolean;
 }
 
@@ -210,6 +235,16 @@ export class P2PSwarm extends Emitter<SwarmEvents> {
   ): Promise<ReadableStream<Uint8Array<ArrayBuffer>>>;
   read(part?: string | { offset: number; size: number }, options?: ReadOptions): Promise<Uint8Array<ArrayBuffer>>;
 
+  /**
+   * Resolves when the shards of these experts are kept, all at once. The swarm must be made from a manifest. Where room
+   * is short, the experts that were used longest ago make way; "full" means that the pinned ones leave too little.
+   */
+  ensureExpert(experts: Expert | Expert[], options?: ReadOptions): Promise<void>;
+  /** Begins to fetch these experts in their order, after all that is waited for. It replaces the last prediction. */
+  prefetchExperts(experts: Expert[]): Promise<void>;
+  /** These experts never make way once they are here. It replaces the last hot set, and fetches nothing. */
+  pinExperts(experts: Expert[]): Promise<void>;
+
   /** Verifies, keeps and announces a shard that the page has from elsewhere. */
   addShard(index: number, bytes: Uint8Array | ArrayBuffer): Promise<void>;
   /** The same for the whole content. */
@@ -294,6 +329,9 @@ export function p2pTransport(
 ): (
   request: TransportRequest,
 ) => Promise<{ data: Uint8Array; rangeStart: number; totalSize: number } | { miss: boolean }>;
+
+/** The indexes of the shards that an expert lies in, ascending. */
+export function getShardsForExpert(manifest: Manifest, expert: Expert): number[];
 
 /** Why this page cannot be a peer, in a sentence with the remedy; undefined if it can. */
 export function whyUnsupported(): string | undefined;

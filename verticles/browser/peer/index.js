@@ -1,6 +1,7 @@
 export { clearStorage } from "./disk.js";
 export { p2pTransport, shardLoader } from "./doppler.js";
 export { SwarmError } from "./errors.js";
+export { getShardsForExpert } from "./experts.js";
 export { whyUnsupported } from "./options.js";
 export { P2PSwarm } from "./swarm.js";
 export { TrackerClient } from "./tracker.js";

@@ -3,6 +3,7 @@
 import { MAX_SHARDS } from "./bitfield.js";
 import { digest, fromText, MIB, toHex } from "./bytes.js";
 import { SwarmError } from "./errors.js";
+import { ExpertMap } from "./experts.js";
 import { escaped } from "./torrent.js";
 
 /**
@@ -23,7 +24,8 @@ export class ShardSet {
    * @param {Manifest} manifest
    * @param {Options["computeHash"]} computeHash
    */
-  constructor({ modelId, hashAlgorithm, shards }, computeHash) {
+  constructor(manifest, computeHash) {
+    const { modelId, hashAlgorithm, shards } = manifest;
     if (!Array.isArray(shards) || shards.length === 0 || shards.length > MAX_SHARDS) {
       throw new SwarmError("malformed", "Pass a magnet link, the bytes of a .torrent file, or a manifest with shards.");
     }
@@ -46,6 +48,7 @@ export class ShardSet {
       }
       return { algorithm, hash };
     });
+    this.experts = new ExpertMap(manifest);
     this.name = modelId ?? "";
     this.count = shards.length;
     this.size = 0;

@@ -43,6 +43,16 @@ export class Mesh {
   }
 
   /** @param {string} id */
+  has(id) {
+    return this.#connections.has(id);
+  }
+
+  /** @param {string} id of a peer that could be connected */
+  wants(id) {
+    return this.#welcomes(id) && !this.has(id);
+  }
+
+  /** @param {string} id */
   ban(id) {
     this.#banned.add(id);
   }

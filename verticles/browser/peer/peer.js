@@ -23,6 +23,7 @@ import { Wire } from "./wire.js";
  * @property {import("./metadata.js").Metadata | undefined} metadata undefined in a manifest's swarm, which has no wire
  * @property {import("./generation.js").Offer | undefined} offer
  * @property {import("./relay.js").RelayBudget} relay
+ * @property {import("./exchange.js").PeerExchange | undefined} exchange
  * @property {(peer: Peer) => void} changed
  * @property {(id: string) => void} ban
  */
@@ -63,7 +64,7 @@ export class Peer {
     const { library, metadata } = host;
     const changed = () => host.changed(this);
     /** @param {object} message */
-    const say = (message) => this.#say(message);
+    const say = (message) => this.say(message);
     this.id = id;
     this.kind = shoal ? "tab" : "webtorrent";
     this.#connection = connection;
@@ -77,7 +78,7 @@ export class Peer {
   }
 
   start() {
-    this.#say({ type: "hello", kind: "tab", models: this.#host.offer?.models ?? [] });
+    this.say({ type: "hello", kind: "tab", models: this.#host.offer?.models ?? [] });
     this.bulk?.sendBitfield();
     this.#connection.shoal?.control.onMessage((data) => this.#handle(parseJson(data)));
     this.wire?.listen();
@@ -149,7 +150,7 @@ export class Peer {
 
   /** @param {string} reason */
   close(reason) {
-    this.#say({ type: "bye", reason });
+    this.say({ type: "bye", reason });
     this.#connection.close(reason);
   }
 
@@ -174,26 +175,28 @@ export class Peer {
       this.close(`it was silent for ${seconds(this.#host.silenceMs)}`);
     } else if (now - this.#ping.at > Math.min(PING_MS, this.#host.silenceMs / 4)) {
       this.#ping = { id: this.#ping.id + 1, at: now };
-      this.#say({ type: "ping", id: this.#ping.id });
+      this.say({ type: "ping", id: this.#ping.id });
     }
   }
 
   /** @param {object} message */
-  #say(message) {
+  say(message) {
     if (!this.closed) this.#connection.shoal?.control.send(JSON.stringify(message));
   }
 
   /** @param {Json} message types that are not known are passed over, so that later versions may add some */
   #handle(message) {
     const { type, id, kind, models, reason } = message;
-    if (type === "ping") this.#say({ type: "pong", id: typeof id === "number" ? id : undefined });
+    if (type === "ping") this.say({ type: "pong", id: typeof id === "number" ? id : undefined });
     else if (type === "pong" && id === this.#ping.id) this.#timed(performance.now() - this.#ping.at);
     else if (type === "bye") this.#connection.close(`it said goodbye (${quoted(reason)})`);
     else if (type === "hello") {
       this.kind = kind === "node" ? "node" : "tab";
       this.models = Array.isArray(models) ? models.slice(0, MAX_MODELS).map(quoted) : [];
       this.#host.changed(this);
-    } else if (typeof type === "string" && type.startsWith("inference_")) this.generations?.handle(message);
+      if (this.kind === "tab") this.#host.exchange?.greet(this);
+    } else if (type === "peers" || type === "signal") this.#host.exchange?.handle(this, message);
+    else if (typeof type === "string" && type.startsWith("inference_")) this.generations?.handle(message);
     else this.bulk?.handle(message);
   }
 

@@ -3,9 +3,11 @@
 import { Bitfield, isIndex } from "./bitfield.js";
 import { Downloader } from "./downloader.js";
 import { reasonOf, SwarmError } from "./errors.js";
+import { ExpertCache } from "./experts.js";
 
 /**
  * @import { Bytes } from "./bytes.js"
+ * @import { ExpertMap } from "./experts.js"
  * @import { Origin } from "./index.js"
  * @import { Store } from "./store.js"
  * @import { Content } from "./torrent.js"
@@ -17,6 +19,8 @@ import { reasonOf, SwarmError } from "./errors.js";
  * @property {() => boolean} expectsPeers
  * @property {() => Promise<void> | undefined} betterHashes settles when they have come, or will not
  * @property {(index: number, origin: Origin) => void} kept
+ * @property {(index: number) => void} evicted
+ * @property {ExpertMap} experts
  * @property {(message: string) => void} warn
  */
 
@@ -48,6 +52,7 @@ export class Shards {
     this.content = content;
     this.#store = store;
     this.#host = host;
+    this.experts = new ExpertCache(host.experts, this);
     this.downloader = new Downloader(content, {
       ...host,
       isHere: (index) => this.here.has(index),
@@ -87,11 +92,12 @@ export class Shards {
   async take(index, bytes, origin) {
     const hash = await this.#verify(index, bytes);
     if (!hash) return false;
-    const kept = this.here.has(index) || (await this.#store.put(index, bytes));
+    const kept = this.here.has(index) || (await this.#store.put(index, bytes, () => this.#evict()));
     this.#note(index, origin, hash, kept);
     const waiters = [...(this.#waiting.get(index) ?? [])];
     for (const [i, { resolve }] of waiters.entries()) resolve(i === 0 ? bytes : bytes.slice());
     this.#forget(index);
+    this.downloader.ahead.delete(index);
     if (!kept) {
       const advice = "Raise quotaBytes or memoryBytes, or read it as a stream, which needs no room.";
       this.#endAll(new SwarmError("full", `There is no room for all of ${this.content.name}. ${advice}`));
@@ -110,6 +116,7 @@ export class Shards {
     if (!isIndex(index, count)) throw new RangeError(`There is no shard ${index}; they are 0 to ${count - 1}.`);
     signal?.throwIfAborted();
     if (this.here.has(index)) {
+      this.experts.used(index);
       const bytes = await this.read({ index, offset: 0, size: this.content.sizeOf(index) }).catch(() => undefined);
       return bytes ?? this.get(index, patient, signal);
     }
@@ -141,9 +148,7 @@ export class Shards {
       return await this.#store.read(index, offset, size);
     } catch (failure) {
       if (this.here.has(index)) {
-        this.here.delete(index);
-        this.count--;
-        this.bytes -= this.content.sizeOf(index);
+        this.#drop(index);
         this.#host.warn(`A stored shard cannot be read (${reasonOf(failure)}), and is fetched again.`);
       }
       throw failure;
@@ -202,8 +207,26 @@ export class Shards {
     this.here.add(index);
     this.count++;
     this.bytes += size;
+    this.experts.used(index);
     this.#host.kept(index, origin);
     if (this.isComplete) this.#endAll();
+  }
+
+  /** Nothing goes while all shards are wanted, since it would be fetched again at once. */
+  #evict() {
+    const index = this.downloader.wantsAll ? undefined : this.experts.takeVictim();
+    if (index !== undefined) {
+      this.#drop(index);
+      this.#host.evicted(index);
+    }
+    return index;
+  }
+
+  /** @param {number} index */
+  #drop(index) {
+    this.here.delete(index);
+    this.count--;
+    this.bytes -= this.content.sizeOf(index);
   }
 
   /** @param {Error} [failure] */

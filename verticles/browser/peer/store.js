@@ -49,22 +49,41 @@ export class Store {
   /**
    * @param {number} key
    * @param {Bytes} bytes
+   * @param {() => number | undefined} takeVictim names a key that may go to make room
    * @returns {Promise<boolean>} false if there is no room anywhere
    */
-  async put(key, bytes) {
-    if (this.#disk && !this.#diskIsFull) {
-      try {
-        await this.#disk.write(key, bytes);
+  async put(key, bytes, takeVictim = () => undefined) {
+    for (;;) {
+      /** @type {unknown} */
+      let failure;
+      if (this.#disk && !this.#diskIsFull) {
+        try {
+          await this.#disk.write(key, bytes);
+          return true;
+        } catch (full) {
+          failure = full;
+        }
+      } else if (bytes.length <= this.#memoryLeft) {
+        this.#memoryLeft -= bytes.length;
+        this.#memory.set(key, bytes.slice()); // The page may change or transfer the bytes that it is given.
         return true;
-      } catch (failure) {
+      }
+      const victim = takeVictim();
+      if (victim !== undefined) await this.#remove(victim);
+      else if (!failure) return false;
+      else {
         this.#diskIsFull = true;
         this.#warn(`The storage is full: ${reasonOf(failure)}. Further shards are kept until the page closes.`);
       }
     }
-    if (bytes.length > this.#memoryLeft) return false;
-    this.#memoryLeft -= bytes.length;
-    this.#memory.set(key, bytes.slice()); // The page may change or transfer the bytes that it is given.
-    return true;
+  }
+
+  /** @param {number} key */
+  async #remove(key) {
+    this.#memoryLeft += this.#memory.get(key)?.length ?? 0;
+    if (this.#memory.delete(key)) return;
+    await this.#disk?.remove(key).catch(() => {}); // The next write fails too, and tells why.
+    this.#diskIsFull = false;
   }
 
   /**

@@ -4,6 +4,8 @@ import { Bitfield, isIndex, MAX_SHARDS } from "./bitfield.js";
 import { concat } from "./bytes.js";
 import { Emitter } from "./emitter.js";
 import { quoted, SwarmError, shown } from "./errors.js";
+import { PeerExchange } from "./exchange.js";
+import { ExpertMap } from "./experts.js";
 import { generate, Offer } from "./generation.js";
 import { parseMagnet, parseTorrent } from "./link.js";
 import { ShardSet } from "./manifest.js";
@@ -50,6 +52,8 @@ export class P2PSwarm extends Emitter {
   #metadata;
   /** @type {Mesh | undefined} */
   #mesh;
+  /** @type {PeerExchange | undefined} */
+  #exchange;
   /** @type {(TrackerSignalling | VolunteerSignalling)[]} */
   #signalling = [];
   /** @type {Set<Peer>} */
@@ -139,6 +143,24 @@ export class P2PSwarm extends Emitter {
   }
 
   /**
+   * @param {Api.Expert | Api.Expert[]} experts
+   * @param {Api.ReadOptions} options
+   */
+  async ensureExpert(experts, options = {}) {
+    await (await this.#ready(options.signal)).experts.ensure([experts].flat(), options);
+  }
+
+  /** @param {Api.Expert[]} experts */
+  async prefetchExperts(experts) {
+    (await this.#ready()).experts.prefetch(experts);
+  }
+
+  /** @param {Api.Expert[]} experts */
+  async pinExperts(experts) {
+    (await this.#ready()).experts.pin(experts);
+  }
+
+  /**
    * @param {string | {offset: number, size: number}} [part]
    * @param {Api.ReadOptions} options
    */
@@ -219,6 +241,7 @@ export class P2PSwarm extends Emitter {
       verifiedBy: { ...shards?.verifiedBy },
       uploaded: this.getPeers().reduce((sum, peer) => sum + peer.uploaded, this.#uploadedBefore),
       relayed: this.#relay.total,
+      experts: { hits: 0, late: 0, misses: 0, evictions: 0, ...shards?.experts.stats },
     };
   }
 
@@ -328,6 +351,7 @@ export class P2PSwarm extends Emitter {
     const isSeeking = () => !this.#shards?.isComplete;
     const room = (source instanceof ShardSet && source.name) || infoHash;
     this.#mesh = mesh;
+    this.#exchange = this.#options.peerExchange === false ? undefined : new PeerExchange(peerId, mesh);
     this.#signalling = [
       ...usable([...trackers, ...(source instanceof ShardSet ? [] : source.trackers)], /^wss?:$/).map(
         (url) =>
@@ -352,6 +376,10 @@ export class P2PSwarm extends Emitter {
       expectsPeers: () => this.#expectsPeers(),
       betterHashes: () => this.#metadata?.learning,
       kept: (index, origin) => this.#kept(shards, index, origin),
+      evicted: (index) => {
+        for (const peer of this.#peers) peer.bulk?.retract(index);
+      },
+      experts: content instanceof ShardSet ? content.experts : new ExpertMap({ shards: [] }),
       warn: this.#warn,
     });
     this.#shards = shards;
@@ -410,12 +438,14 @@ export class P2PSwarm extends Emitter {
       metadata: this.#metadata,
       offer: this.#offer,
       relay: this.#relay,
+      exchange: this.#exchange,
       changed: (each) => this.#changed(each),
       ban: (each) => this.#mesh?.ban(each),
     });
     this.#peers.add(peer);
     connection.onClose.push((reason) => {
       this.#peers.delete(peer);
+      this.#exchange?.forget(peer);
       this.#uploadedBefore += peer.uploaded;
       this.#shards?.downloader.remove(peer);
       this.#warn(`${peer.label} is gone: ${quoted(reason)}.`);
@@ -437,6 +467,7 @@ export class P2PSwarm extends Emitter {
   #tick(now) {
     for (const way of this.#signalling) way.tick(now);
     for (const peer of this.#peers) peer.tick(now);
+    this.#exchange?.tick(now);
     this.#metadata?.learnFrom(this.#peers);
     if (this.#isResumed) this.#shards?.tick(now);
     else if (!this.#shards && now - this.#joinedAt > this.#options.peerWaitMs + this.#options.timeoutMs) {

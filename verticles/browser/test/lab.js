@@ -157,6 +157,15 @@ export class Tab {
   }
 }
 
+/** Connects two tabs without a server. */
+export async function introduce(first, second) {
+  const offer = await first.run(async () => {
+    window.invitation = await swarm.createOffer();
+    return invitation.offer;
+  });
+  await first.run((text) => invitation.accept(text), await second.run((text) => swarm.answerOffer(text), offer));
+}
+
 /** bittorrent-tracker's server. */
 export async function startTracker(port = 0) {
   const { Server } = await import("bittorrent-tracker");

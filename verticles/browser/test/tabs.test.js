@@ -159,6 +159,17 @@ test("a transfer outlives its tracker, and newcomers are found when that is back
   await (await taker()).finish(file);
 });
 
+test("tabs meet through a common peer after the tracker has died, unless one declines", async () => {
+  const [giver, middle] = [await seeder(), await taker({ uploadBytesPerSecond: 0 })];
+  await middle.until(({ peers }) => peers.length === 1);
+  tracker.stop();
+  const [shy, late] = [await taker({ peerExchange: false }), await taker()];
+  for (const tab of [shy, late]) await lab.introduce(tab, middle);
+  await late.finish(file);
+  assert.equal((await giver.stats()).uploaded, file.size);
+  assert.deepEqual((await shy.stats()).peers, ["tab"]);
+});
+
 test("a peer that only takes is named, and holds nothing up", async () => {
   const leech = await open();
   await leech.join(source, { trackers, quotaBytes: 0 });
@@ -343,11 +354,7 @@ test("the tab that answers sends nothing on the wire before it has heard the oth
       },
     });
   });
-  const offer = await first.run(async () => {
-    window.invitation = await swarm.createOffer();
-    return invitation.offer;
-  });
-  await first.run((text) => invitation.accept(text), await second.run((text) => swarm.answerOffer(text), offer));
+  await lab.introduce(first, second);
   await second.until(({ size, said }) => size > 0 || said.includes("too early"));
   assert.equal((await second.stats()).size, file.size);
 });

@@ -3,6 +3,7 @@
 import * as disk from "../peer/disk.js";
 import * as doppler from "../peer/doppler.js";
 import * as errors from "../peer/errors.js";
+import * as experts from "../peer/experts.js";
 import type * as Declared from "../peer/index.js";
 import * as options from "../peer/options.js";
 import * as swarm from "../peer/swarm.js";
@@ -12,6 +13,7 @@ export const module: Omit<typeof Declared, "Emitter"> = {
   ...disk,
   ...doppler,
   ...errors,
+  ...experts,
   ...options,
   ...swarm,
   ...tracker,

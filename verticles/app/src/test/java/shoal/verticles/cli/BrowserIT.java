@@ -32,6 +32,12 @@ final class BrowserIT {
 
     @Test
     @Tag("slow")
+    void tabsPageExpertsThroughTheirStorage() throws Exception {
+        run("experts.test.js");
+    }
+
+    @Test
+    @Tag("slow")
     void nodesTradeWithWebTorrentUseARelayAndOutliveFaults() throws Exception {
         requireCoturn();
         run("nodes.test.js");
