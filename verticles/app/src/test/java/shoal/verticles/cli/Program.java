@@ -53,6 +53,7 @@ public final class Program implements AutoCloseable {
     private final Path directory;
     private final List<Running> running = new ArrayList<>();
     private final Map<String, String> environment = new HashMap<>();
+    private boolean optimises;
 
     /** @param directory where each process gets a folder of its own */
     Program(Path directory) {
@@ -96,14 +97,24 @@ public final class Program implements AutoCloseable {
 
     /** Starts any command. A name that was used before gets the same folder. */
     Running start(String name, String... arguments) {
-        return launch(name, command(arguments));
+        return launch(name, command(optimises, arguments));
+    }
+
+    /** Lets the machines that are started from now on have the optimising compiler, as users' machines do. */
+    Program optimising() {
+        optimises = true;
+        return this;
     }
 
     /**
-     * The words that start the jar with these arguments, and with the JVM flags that users get. Only roles, of which the tests start
-     * hundreds for a few seconds each, run without the optimising compiler, as in {@code shoal demo}.
+     * The words that start the jar with these arguments, and with the JVM flags that users get. Only roles and machines, of which the
+     * tests start hundreds for a few seconds each, run without the optimising compiler. That saves a quarter of their processor time.
      */
     static List<String> command(String... arguments) {
+        return command(false, arguments);
+    }
+
+    private static List<String> command(boolean optimises, String... arguments) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         boolean byVectors = List.of(arguments).contains("compute.kernels=vector") || !VectorModule.computesNatively();
@@ -111,6 +122,9 @@ public final class Program implements AutoCloseable {
                 ROLES.contains(arguments[0]) && !(byVectors && arguments[0].equals("node"))
                         ? Relaunch.shortLivedFlags(JAR)
                         : Relaunch.flags(JAR, arguments));
+        if (Relaunch.isMachine(arguments) && !optimises && !byVectors) {
+            command.add("-XX:TieredStopAtLevel=1");
+        }
         command.addAll(List.of("-Dshoal.relaunched=true", "-cp", JAR.toString(), Relaunch.class.getName()));
         command.addAll(List.of(arguments));
         return command;

@@ -160,7 +160,7 @@ final class TrainedCallsIT {
             })
     void everyCallThatTheModelWritesComesBack(String model) throws IOException {
         PublishedModels.require(model);
-        try (var program = new Program(directory);
+        try (var program = new Program(directory).optimising();
                 var http = HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
                         .build()) {
