@@ -243,7 +243,7 @@ class AdministrationTest {
 
     /** Machines act on what they know, each by a clock that is days off, and meet in pairs only now and then. */
     @ParameterizedTest
-    @SeedSource(value = 20, quick = 10)
+    @SeedSource(value = 60, quick = 10)
     void splitSwarmsEndAlikeWhateverTheirClocksSay(long seed) {
         var random = new SplittableRandom(seed);
         var known = new ArrayList<>(Collections.nCopies(KEYS.size(), swarm(false)));

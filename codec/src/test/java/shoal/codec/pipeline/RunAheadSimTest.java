@@ -46,7 +46,7 @@ class RunAheadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 300, quick = 80)
+    @SeedSource(value = 1500, quick = 80)
     void everyAnswerIsWhatItWouldHaveBeen(long seed) {
         var dice = Simulation.of(seed).random("shape", 0);
         int stages = 1 + dice.nextInt(4);

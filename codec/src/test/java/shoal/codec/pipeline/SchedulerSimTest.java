@@ -19,7 +19,7 @@ import shoal.codec.sim.Simulation;
 /** Many generations over stages that die and links that lose, delay, double and reorder: each says what it would have said alone. */
 class SchedulerSimTest {
     @ParameterizedTest
-    @SeedSource(value = 600, quick = 200)
+    @SeedSource(value = 2000, quick = 200)
     void everyAnswerIsWhatItWouldHaveBeen(long seed) {
         var dice = Simulation.of(seed).random("shape", 0);
         int stages = 1 + dice.nextInt(4);

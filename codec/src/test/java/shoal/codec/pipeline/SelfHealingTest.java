@@ -56,7 +56,7 @@ final class SelfHealingTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 10, quick = 4)
+    @SeedSource(value = 30, quick = 4)
     void everyShardKeepsItsCopiesThoughMachinesDie(long seed) {
         UpkeepWorld world = swarm(seed, NODES, SHARDS);
         assertTrue(isWell(world), "seed " + seed);
@@ -78,7 +78,7 @@ final class SelfHealingTest {
 
     /** With three nodes a spare takes over; with two the other one loads the layers first. */
     @ParameterizedTest
-    @SeedSource(value = 30, quick = 15)
+    @SeedSource(value = 100, quick = 20)
     void anAnswerGoesOnWhenAMemberIsRemovedInTheMiddleOfIt(long seed) {
         int nodes = 2 + Math.floorMod(seed, 2);
         UpkeepWorld world = swarm(seed, nodes, 2);
@@ -91,7 +91,7 @@ final class SelfHealingTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 30, quick = 15)
+    @SeedSource(value = 100, quick = 20)
     void aNodeThatLeavesServesUntilAnotherHasItsLayers(long seed) {
         UpkeepWorld world = swarm(seed, 2 + Math.floorMod(seed, 2), 2);
         Node leaving = any(world, Node::computes);
@@ -115,7 +115,7 @@ final class SelfHealingTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 15, quick = 8)
+    @SeedSource(value = 50, quick = 10)
     void nodesThatDoNotReachEachOtherAreNotLeftSideBySide(long seed) {
         UpkeepWorld world = swarm(seed, 3, 2);
         Way before = world.used.getLast();
@@ -127,7 +127,7 @@ final class SelfHealingTest {
 
     /** The canary fails before the death is known. Without one of the small nodes the weights fit, but not their contexts. */
     @ParameterizedTest
-    @SeedSource(value = 15, quick = 8)
+    @SeedSource(value = 50, quick = 10)
     void aSuspectIsNotLeftOutForEver(long seed) {
         var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(4, false, null), Privacy.NONE);
         var memories = new ArrayList<>(List.of(300, 300, 500, 500));
@@ -140,7 +140,7 @@ final class SelfHealingTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 15, quick = 8)
+    @SeedSource(value = 50, quick = 10)
     void aNodeThatCannotLoadDoesNotKeepTheOthersFromServing(long seed) {
         var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(2, false, null), Privacy.NONE);
         world.join(800).diskIsFull = true;
@@ -149,7 +149,7 @@ final class SelfHealingTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 15, quick = 8)
+    @SeedSource(value = 50, quick = 10)
     void aSlowNodeIsReplacedOnce(long seed) {
         UpkeepWorld world = swarm(seed, 3, 2);
         Node slow = any(world, Node::computes);
@@ -198,7 +198,7 @@ final class SelfHealingTest {
 
     /** Everything at once, on unlike nodes and an unsplit model. The world checks each effect; nodes 0 to 2 are the private ones. */
     @ParameterizedTest
-    @SeedSource(value = 80, quick = 20)
+    @SeedSource(value = 400, quick = 20)
     void whateverHappensTheSwarmServesAgainOnceItCan(long seed) {
         Set<NodeId> own = Set.of(UpkeepWorld.id(0), UpkeepWorld.id(1), UpkeepWorld.id(2));
         Privacy privacy = seed % 2 == 0 ? new Privacy(own, Set.of(0, 7)) : Privacy.NONE;

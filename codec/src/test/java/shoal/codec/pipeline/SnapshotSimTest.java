@@ -45,7 +45,7 @@ class SnapshotSimTest {
 
     /** A refusal would be repaired from the token ids, so equal tokens alone would not show a wrong plan. */
     @ParameterizedTest
-    @SeedSource(value = 150, quick = 25)
+    @SeedSource(value = 500, quick = 25)
     void stagesHaveEverySnapshotThatIsAskedFor(long seed) {
         ServingWorld world = world(seed, 1 + Math.floorMod(seed, 4), 4);
         RandomGenerator dice = world.random;

@@ -17,7 +17,10 @@ final class SeedSourceProvider implements ArgumentsProvider {
         String replayed = System.getProperty("shoal.seed");
         long base = (method.getDeclaringClass().getName() + "#" + method.getName()).hashCode();
         SeedSource source = method.getAnnotation(SeedSource.class);
-        int count = Boolean.getBoolean("shoal.full") ? source.value() : Math.min(source.value(), source.quick());
+        long most = Boolean.getBoolean("shoal.exhaustive")
+                ? source.value()
+                : (Boolean.getBoolean("shoal.full") ? 2L : 1L) * source.quick();
+        long count = Math.min(source.value(), most);
         LongStream seeds = replayed != null
                 ? LongStream.of(Long.parseLong(replayed))
                 : LongStream.range(0, count).map(index -> Seeds.derive(base, index));

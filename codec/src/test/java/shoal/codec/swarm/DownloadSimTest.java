@@ -35,7 +35,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 16, quick = 8)
+    @SeedSource(value = 40, quick = 8)
     void fillsALongPathWithoutDuplicates(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 32 * MIB + 17, PIECE).delays(50, 50);
         SwarmWorld.Node seeder = world.seeder(10);
@@ -50,7 +50,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 16, quick = 8)
+    @SeedSource(value = 40, quick = 8)
     void finishesWithOneHonestPeerAmongLiars(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 3 * MIB + 17, PIECE).delays(1, 200);
         SwarmWorld.Node node = world.downloader(10);
@@ -70,7 +70,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 16, quick = 8)
+    @SeedSource(value = 40, quick = 8)
     void survivesPeersThatComeAndGo(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 8 * MIB + 1, PIECE).delays(5, 60);
         SwarmWorld.Node node = world.downloader(10);
@@ -89,7 +89,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 16, quick = 8)
+    @SeedSource(value = 40, quick = 8)
     void asksOnlyForWhatIsMissing(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 8 * MIB - 5, PIECE);
         int pieces = world.shape.count();
@@ -119,7 +119,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 2, quick = 1)
+    @SeedSource(value = 6, quick = 1)
     void coldNodesCostTheOriginLittleMoreThanOneCopy(long seed) {
         for (int nodes : new int[] {3, 6, 10}) {
             for (SourceClass sourceClass : List.of(SourceClass.ORIGIN, SourceClass.PEER)) {
@@ -168,7 +168,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 16, quick = 8)
+    @SeedSource(value = 40, quick = 8)
     void sparesTheOriginWherePeersHaveIt(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 16 * MIB, PIECE);
         SwarmWorld.Node origin = world.origin(50);
@@ -232,7 +232,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 16, quick = 8)
+    @SeedSource(value = 40, quick = 8)
     void triesTheOriginWithOnePieceInAHundred(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 64 * MIB, PIECE);
         SwarmWorld.Node origin = world.origin(30);
@@ -349,7 +349,7 @@ class DownloadSimTest {
 
     /** Each was promised pieces that nobody else has, and all who come later are sent to it for them. */
     @ParameterizedTest
-    @SeedSource(value = 4, quick = 2)
+    @SeedSource(value = 10, quick = 2)
     void whoAsksAndNeverReadsDoesNotKeepFirstCopiesFromOthers(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 16 * MIB, PIECE);
         SwarmWorld.Node origin = world.origin(10).superSeeding();

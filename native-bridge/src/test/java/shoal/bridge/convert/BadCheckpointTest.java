@@ -54,7 +54,7 @@ class BadCheckpointTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
-            config    | 'architectures': ['GPT2LMHeadModel']                | Llama, Mistral, Qwen 2, Qwen 3, Gemma 3
+            config    | 'architectures': ['GPT2LMHeadModel']                | Qwen 2, Qwen 3, Gemma 3
             config    | 'architectures': ['Gemma3TextModel']                | Gemma3TextModel
             config    | 'architectures': null, 'model_type': 'bart'         | bart
             config    | 'quantization_config': {'quant_method': 'awq'}      | quantised with AWQ

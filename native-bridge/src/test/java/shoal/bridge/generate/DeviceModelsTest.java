@@ -39,7 +39,7 @@ class DeviceModelsTest {
             "Once upon a time, a little girl named Mina lived in a small town. Mina wanted to";
 
     /** Of the twelve prompts that the references have; the rest would say the same, slowly, where the device is a CPU. */
-    private static final int PROMPTS = Boolean.getBoolean("shoal.full") ? 6 : 2;
+    private static final int PROMPTS = Boolean.getBoolean("shoal.exhaustive") ? 6 : 2;
 
     private Kernels kernels;
 

@@ -31,13 +31,13 @@ class ClusterSimTest {
 
     @Test
     void aSeedTellsOneStory() {
-        for (long seed = 1; seed <= 5; seed++) {
+        for (long seed = 1; seed <= 10; seed++) {
             assertEquals(Cluster.run(seed).story(), Cluster.run(seed).story());
         }
     }
 
     @ParameterizedTest
-    @SeedSource(value = 200, quick = 50)
+    @SeedSource(value = 1000, quick = 100)
     void everyPromiseHolds(long seed) {
         assertHolds(seed);
     }
@@ -53,7 +53,7 @@ class ClusterSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 6, quick = 2)
+    @SeedSource(value = 30, quick = 3)
     void everyPromiseHoldsAtRealSize(long seed) {
         assertHolds(Cluster.runAtRealSize(seed), " --real-size");
     }

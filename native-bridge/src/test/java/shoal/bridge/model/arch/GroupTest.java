@@ -405,7 +405,9 @@ class GroupTest {
             };
             List<float[]> alone = work.apply(chain);
             boolean died = true;
-            for (int message = 0; died; message++) {
+            // An odd step lets both helpers die.
+            int step = Boolean.getBoolean("shoal.exhaustive") || recipe.equals("llama-tiny") ? 1 : 5;
+            for (int message = recipe.length() % step; died; message += step) {
                 try (var group = new Group(file, chain.last(), settings(), Deal.even(3))) {
                     QueueMesh victim = group.meshes.get(1 + message % 2);
                     victim.dieAt(message);

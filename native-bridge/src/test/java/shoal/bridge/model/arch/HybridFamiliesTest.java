@@ -199,7 +199,7 @@ class HybridFamiliesTest {
                     longPrompt(model).get("exact").get("logits"),
                     logits(file, device(), tokens(longPrompt(model)), everyCut(file)),
                     6e-3);
-        });
+        }, References.SAMPLE);
     }
 
     @TestFactory

@@ -39,6 +39,9 @@ public final class Program implements AutoCloseable {
     /** For a tiny model whose answers must last until something happens to them. {@link DraftsIT} kills with drafts. */
     static final String WITHOUT_DRAFTS = "--set=coordinator.drafting=false";
 
+    /** Whether the dearest tests take all their cases, or one of each kind. */
+    static final boolean EXHAUSTIVE = Boolean.getBoolean("shoal.exhaustive");
+
     static final JsonMapper JSON = JsonMapper.builder().build();
     static final Path REPOSITORY = Path.of(System.getProperty("shoal.repository"));
     static final Path JAR = Path.of(

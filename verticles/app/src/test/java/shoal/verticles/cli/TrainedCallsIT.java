@@ -178,19 +178,21 @@ final class TrainedCallsIT {
             up.awaitLine("ready on ");
             String url = up.awaitLine("page and API").replaceFirst(".*(http://[0-9.:]+).*", "$1");
 
+            List<String> all = Program.EXHAUSTIVE ? TASKS : ONE_OF_EACH_KIND;
             // The first task goes alone, and leaves the common beginning in the cache.
-            List<JsonNode> chats = new ArrayList<>(ask(http, url, Api.CHAT, TASKS.subList(0, 1)));
-            chats.addAll(ask(http, url, Api.CHAT, TASKS.subList(1, TASKS.size())));
+            List<JsonNode> chats = new ArrayList<>(ask(http, url, Api.CHAT, all.subList(0, 1)));
+            chats.addAll(ask(http, url, Api.CHAT, all.subList(1, all.size())));
             List<String> written = chats.stream().map(TrainedCallsIT::tokens).toList();
             long withCalls =
                     written.stream().filter(text -> !callsIn(text).isEmpty()).count();
-            assertTrue(withCalls >= 15, () -> "too few calls to prove anything: " + written);
+            assertTrue(withCalls >= all.size() * 3 / 4, () -> "too few calls to prove anything: " + written);
 
-            for (Api api : Api.values()) {
-                List<String> tasks = api == Api.CHAT ? TASKS : ONE_OF_EACH_KIND;
+            // What an API writes does not depend on the model, and the mixture computes a quarter as much.
+            for (Api api : Program.EXHAUSTIVE || model.contains("a400m") ? List.of(Api.values()) : List.of(Api.CHAT)) {
+                List<String> tasks = api == Api.CHAT ? all : ONE_OF_EACH_KIND;
                 List<JsonNode> answers = api == Api.CHAT ? chats : ask(http, url, api, tasks);
                 for (int i = 0; i < tasks.size(); i++) {
-                    String text = written.get(TASKS.indexOf(tasks.get(i)));
+                    String text = written.get(all.indexOf(tasks.get(i)));
                     assertEquals(
                             callsIn(text), api.calls(answers.get(i)), api + ": " + text + " came as " + answers.get(i));
                 }

@@ -93,7 +93,8 @@ final class TrainedPicturesIT {
                         sources.resolve("pictures.test.js").toString(),
                         BrowserPrograms.chromium().toString(),
                         JoinIT.api(machine),
-                        TwoMachines.trained("").toString()));
+                        TwoMachines.trained("").toString(),
+                        String.valueOf(Program.EXHAUSTIVE ? CASES.size() : 1)));
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }
 }

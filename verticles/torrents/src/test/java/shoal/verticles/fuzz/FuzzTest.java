@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("slow")
 class FuzzTest {
     private static final int SECONDS = Integer.getInteger("shoal.fuzz.seconds", 0);
-    private static final int RUNS = 60_000;
+    private static final int RUNS = Boolean.getBoolean("shoal.exhaustive") ? 60_000 : 20_000;
     private static final int HANG_SECONDS = 120;
 
     /** They look for injections into what no parser here uses, and make a run many times slower. */
