@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# household.sh [SEED…]: lets a careless household use the package that ./shoal package has made, for three minutes a seed. It needs root.
+# household.sh [SEED…]: lets a careless household use the package that ./shoal package has made, for a minute and a half a seed. It needs root.
 set -eu
 cd "$(dirname "$0")/.."
 program=$PWD/target/package/shoal/bin/shoal

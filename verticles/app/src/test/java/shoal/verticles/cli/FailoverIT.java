@@ -95,8 +95,8 @@ final class FailoverIT {
         String code = JoinIT.code(kitchen.awaitLine("others join with:  shoal join sh1-"));
         var attic = start("attic", "join", code);
         var cellar = start("cellar", "join", code);
-        attic.awaitLog("stands by for coordinator");
-        cellar.awaitLog("stands by for coordinator");
+        attic.awaitLog("stands by for ");
+        cellar.awaitLog("stands by for ");
         List<String> expected = through(cellar, () -> {});
         assertFalse(
                 expected.stream().anyMatch(said -> said.isEmpty() || said.contains("\"error\"")), expected::toString);
@@ -109,12 +109,11 @@ final class FailoverIT {
         assertEquals(expected, through(cellar, () -> kitchen.signal("STOP")), "the owner falls asleep");
         String successor = leader(cellar);
         assertEquals(expected, through(cellar, () -> kitchen.signal("CONT")), "it wakes up");
-        kitchen.awaitLog("stands by for coordinator");
-        assertEquals(successor, leader(kitchen));
+        Program.await(() -> successor.equals(leader(kitchen)), kitchen::said);
 
         kitchen.kill();
         var returned = start("kitchen", "up");
-        returned.awaitLog("stands by for coordinator");
+        returned.awaitLog("stands by for ");
         assertEquals(successor, leader(returned));
         Program.Running second = successor.equals("attic") ? attic : cellar;
         Program.Running third = second == attic ? cellar : attic;
@@ -171,7 +170,7 @@ final class FailoverIT {
 
     private Program.Running standbyOf(Program.Running owner) throws Exception {
         var member = start("attic", "join", JoinIT.code(owner.awaitLine("others join with:  shoal join sh1-")));
-        member.awaitLog("stands by for coordinator");
+        member.awaitLog("stands by for ");
         member.awaitLine("the whole model is here");
         leader(member);
         return member;

@@ -30,7 +30,7 @@ import tools.jackson.databind.JsonNode;
 @Tag("slow")
 final class GroupsIT {
     private static final int TOKENS = 400;
-    private static final int KILLS = 4;
+    private static final int KILLS = Program.EXHAUSTIVE ? 4 : 2;
 
     @TempDir
     private Path directory;

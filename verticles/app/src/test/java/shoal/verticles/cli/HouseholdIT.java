@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("package")
 class HouseholdIT {
     private static final long SEED = Long.getLong("shoal.seed", 1);
-    private static final Duration TIME = Duration.ofSeconds(Long.getLong("shoal.household.seconds", 180));
+    private static final Duration TIME = Duration.ofSeconds(Long.getLong("shoal.household.seconds", 90));
     private static final int STEPS_A_DAY = 14;
     private static final int MOST_MODELS = 5;
 

@@ -21,7 +21,7 @@ import tools.jackson.databind.JsonNode;
 final class SelfHealingIT {
     private static final int NODES = 10;
     private static final int SHARDS = 4;
-    private static final int DROPS = 3;
+    private static final int DROPS = Program.EXHAUSTIVE ? 3 : 2;
     private static final int COPIES = 2;
     private static final int STREAMS = 2;
     private static final int TOKENS = 100;
