@@ -101,6 +101,9 @@ class Scope {
 
     /** One factor for a matrix, or for each of its experts, as files in NVFP4 have them; null if there are none. */
     final float @Nullable [] scales(String name, int count) {
+        if (name.equals("token_embd")) {
+            return null; // A tied head would take the factor, and the embedding not. So such a file is refused.
+        }
         weights.ignore(tensor(name + ".input_scale")); // That is for hardware which rounds activations to 4 bits.
         String scale = tensor(name + ".scale");
         // Gemma 4's router has a longer vector of this name, which scales its input.

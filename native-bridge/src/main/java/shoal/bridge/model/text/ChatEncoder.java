@@ -104,14 +104,14 @@ public final class ChatEncoder {
             LocalDateTime now) {
         ChatTemplate chosen = template.forTools(tools);
         List<?> adapted = chosen.adapt(messages, tools, extra);
-        String prompt = expand.apply(chosen.render(adapted, tools, true, extra, now) + begun);
+        String prompt = expand.apply(chosen.renderWithKnownEffort(adapted, tools, true, extra, now) + begun);
         List<Fragment> fragments = vocabulary.split(prompt, true);
 
         String mark = newMark();
         Map<String, @Nullable Object> markedExtra = new HashMap<>();
         // bos_token and its like are there to name control tokens.
         extra.forEach((name, value) -> markedExtra.put(name, name.endsWith("_token") ? value : markAll(value, mark)));
-        String marked = expand.apply(chosen.render(
+        String marked = expand.apply(chosen.renderWithKnownEffort(
                         markList(adapted, mark), tools == null ? null : markList(tools, mark), true, markedExtra, now)
                 + markText(begun, mark));
         if (!marked.equals(prompt)) {

@@ -101,7 +101,7 @@ public final class ChatTemplate {
         ChatTemplate chosen = forTools(tools);
         List<?> probeTools = tools == null || tools.isEmpty() ? tools : TemplateProbe.TOOLS;
         LocalDateTime anyTime = LocalDateTime.of(2025, 1, 1, 0, 0);
-        return new MessageAdapter(new TemplateProbe(probe -> chosen.render(probe, probeTools, true, extra, anyTime)))
+        return new MessageAdapter(new TemplateProbe(probe -> chosen.renderWithKnownEffort(probe, probeTools, true, extra, anyTime)))
                 .adapt(messages);
     }
 
@@ -134,13 +134,40 @@ public final class ChatTemplate {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** Renders at the current time, and otherwise as the other overload does. */
+    /** Renders at the current time, and with an effort of reasoning that the template knows. Otherwise as the other overload. */
     public String render(
             List<?> messages,
             @Nullable List<?> tools,
             boolean addGenerationPrompt,
             Map<String, ? extends @Nullable Object> extra) {
-        return render(messages, tools, addGenerationPrompt, extra, LocalDateTime.now(java.time.ZoneId.systemDefault()));
+        return renderWithKnownEffort(messages, tools, addGenerationPrompt, extra, LocalDateTime.now(java.time.ZoneId.systemDefault()));
+    }
+
+    String renderWithKnownEffort(
+            List<?> messages,
+            @Nullable List<?> tools,
+            boolean addGenerationPrompt,
+            Map<String, ? extends @Nullable Object> extra,
+            LocalDateTime now) {
+        if (!(extra.get(EFFORT) instanceof String effort)) {
+            return render(messages, tools, addGenerationPrompt, extra, now);
+        }
+        Map<String, @Nullable Object> variables = new HashMap<>(extra);
+        variables.putIfAbsent("reasoning_strength", effort); // That is Muse's word.
+        try {
+            return render(messages, tools, addGenerationPrompt, variables, now);
+        } catch (TemplateException refused) {
+            if (!refused.raisedByTemplate()) {
+                throw refused;
+            }
+            // Mistral's templates refuse all efforts but these two.
+            variables.put(EFFORT, Boolean.FALSE.equals(extra.get("enable_thinking")) ? "none" : "high");
+            try {
+                return render(messages, tools, addGenerationPrompt, variables, now);
+            } catch (TemplateException _) {
+                throw refused;
+            }
+        }
     }
 
     /**
@@ -164,24 +191,6 @@ public final class ChatTemplate {
         variables.put("tools", tools);
         variables.put("add_generation_prompt", addGenerationPrompt);
         variables.putAll(extra);
-        Template chosen = forTools(tools).template;
-        if (!(extra.get(EFFORT) instanceof String effort)) {
-            return chosen.render(variables, now);
-        }
-        variables.putIfAbsent("reasoning_strength", effort); // That is Muse's word.
-        try {
-            return chosen.render(variables, now);
-        } catch (TemplateException refused) {
-            if (!refused.raisedByTemplate()) {
-                throw refused;
-            }
-            // Mistral's templates refuse all efforts but these two.
-            variables.put(EFFORT, Boolean.FALSE.equals(extra.get("enable_thinking")) ? "none" : "high");
-            try {
-                return chosen.render(variables, now);
-            } catch (TemplateException _) {
-                throw refused;
-            }
-        }
+        return forTools(tools).template.render(variables, now);
     }
 }

@@ -74,9 +74,9 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
 
     /** Sets the level of Shoal's own log. Libraries log only from debug on. */
     public static void setLevel(String level) {
-        ((Logger) LoggerFactory.getLogger("shoal")).setLevel(Level.toLevel(level));
+        logger("shoal").setLevel(Level.toLevel(level));
         boolean deep = List.of("debug", "trace").contains(level);
-        ((Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME)).setLevel(deep ? Level.WARN : Level.ERROR);
+        logger(org.slf4j.Logger.ROOT_LOGGER_NAME).setLevel(deep ? Level.WARN : Level.ERROR);
     }
 
     /** From now on each message passes here, as for the names of a swarm's machines. */
@@ -87,7 +87,14 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
     /** Keeps one part of Shoal to warnings, unless the user has asked for a level. */
     public static void onlyWarnings(String logger) {
         if (System.getProperty(LEVEL_SET) == null) {
-            ((Logger) LoggerFactory.getLogger(logger)).setLevel(Level.WARN);
+            logger(logger).setLevel(Level.WARN);
+        }
+    }
+
+    /** While another thread sets the log up, SLF4J hands out stand-ins, which have no level. That thread holds this lock. */
+    private static Logger logger(String name) {
+        synchronized (LoggerFactory.class) {
+            return (Logger) LoggerFactory.getLogger(name);
         }
     }
 }
