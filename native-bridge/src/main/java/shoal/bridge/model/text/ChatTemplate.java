@@ -101,7 +101,8 @@ public final class ChatTemplate {
         ChatTemplate chosen = forTools(tools);
         List<?> probeTools = tools == null || tools.isEmpty() ? tools : TemplateProbe.TOOLS;
         LocalDateTime anyTime = LocalDateTime.of(2025, 1, 1, 0, 0);
-        return new MessageAdapter(new TemplateProbe(probe -> chosen.renderWithKnownEffort(probe, probeTools, true, extra, anyTime)))
+        return new MessageAdapter(new TemplateProbe(
+                        probe -> chosen.renderWithKnownEffort(probe, probeTools, true, extra, anyTime)))
                 .adapt(messages);
     }
 
@@ -140,7 +141,8 @@ public final class ChatTemplate {
             @Nullable List<?> tools,
             boolean addGenerationPrompt,
             Map<String, ? extends @Nullable Object> extra) {
-        return renderWithKnownEffort(messages, tools, addGenerationPrompt, extra, LocalDateTime.now(java.time.ZoneId.systemDefault()));
+        return renderWithKnownEffort(
+                messages, tools, addGenerationPrompt, extra, LocalDateTime.now(java.time.ZoneId.systemDefault()));
     }
 
     String renderWithKnownEffort(

@@ -191,15 +191,17 @@ class HybridFamiliesTest {
     @Tag("slow")
     @TestFactory
     Stream<DynamicTest> aDeviceGivesAllReferences() {
-        return each((file, model) -> {
-            try (var chain = new Chain(file, StageSettings.of(device()))) {
-                model.get("prompts").forEach(prompt -> compare(chain, prompt, Integer.MAX_VALUE));
-            }
-            Chain.assertClose(
-                    longPrompt(model).get("exact").get("logits"),
-                    logits(file, device(), tokens(longPrompt(model)), everyCut(file)),
-                    6e-3);
-        }, References.SAMPLE);
+        return each(
+                (file, model) -> {
+                    try (var chain = new Chain(file, StageSettings.of(device()))) {
+                        model.get("prompts").forEach(prompt -> compare(chain, prompt, Integer.MAX_VALUE));
+                    }
+                    Chain.assertClose(
+                            longPrompt(model).get("exact").get("logits"),
+                            logits(file, device(), tokens(longPrompt(model)), everyCut(file)),
+                            6e-3);
+                },
+                References.SAMPLE);
     }
 
     @TestFactory

@@ -50,7 +50,10 @@ record EarlierVersion(Path checkout) {
 
     /** The words that start one of its machines. Its vector kernels give the same bits, and cost more to compile than a test computes. */
     List<String> command(String... arguments) {
-        var words = new ArrayList<>(List.of(Program.command("node").getFirst(), "-jar", checkout.resolve("finished.jar").toString()));
+        var words = new ArrayList<>(List.of(
+                Program.command("node").getFirst(),
+                "-jar",
+                checkout.resolve("finished.jar").toString()));
         words.addAll(List.of(arguments));
         if (!Program.EXHAUSTIVE) {
             words.add(1, "-XX:TieredStopAtLevel=1");

@@ -57,7 +57,8 @@ final class RecentFamiliesIT {
     private static final int DEEPSEEK4_TOKENS = 15;
 
     /** These send more between their stages than one vector a token, or keep more than keys and values. HybridFamiliesTest cuts all. */
-    private static final List<String> WIDE_OR_STATEFUL = List.of("deepseek4", "gemma4-e2b", "qwen4exp", "nemotron_h_moe");
+    private static final List<String> WIDE_OR_STATEFUL =
+            List.of("deepseek4", "gemma4-e2b", "qwen4exp", "nemotron_h_moe");
 
     @TempDir
     private Path directory;
@@ -112,7 +113,8 @@ final class RecentFamiliesIT {
                 .readTree(TinyModels.file("qwen35").resolveSibling("references.json"))
                 .path("models")
                 .valueStream()
-                .filter(model -> Program.EXHAUSTIVE || WIDE_OR_STATEFUL.contains(model.path("name").asString()))
+                .filter(model -> Program.EXHAUSTIVE
+                        || WIDE_OR_STATEFUL.contains(model.path("name").asString()))
                 .toList();
         for (JsonNode model : models) {
             Path path = TinyModels.file(model.path("name").asString());
