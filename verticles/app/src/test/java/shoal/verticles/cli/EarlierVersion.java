@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -48,18 +47,15 @@ record EarlierVersion(Path checkout) {
         return new EarlierVersion(checkout);
     }
 
-    /** The words that start one of its machines. Its vector kernels give the same bits, and cost more to compile than a test computes. */
+    /** The words that start it as a user would. */
     List<String> command(String... arguments) {
-        var words = new ArrayList<>(List.of(
-                Program.command("node").getFirst(),
-                "-jar",
-                checkout.resolve("finished.jar").toString()));
-        words.addAll(List.of(arguments));
-        if (!Program.EXHAUSTIVE) {
-            words.add(1, "-XX:TieredStopAtLevel=1");
-            words.addAll(List.of("--set", "compute.kernels=scalar"));
-        }
-        return words;
+        return Stream.concat(
+                        Stream.of(
+                                Program.command("node").getFirst(),
+                                "-jar",
+                                checkout.resolve("finished.jar").toString()),
+                        Stream.of(arguments))
+                .toList();
     }
 
     String profile(String role) {
