@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 
-const [browserPath, api, folder, count] = process.argv.slice(2);
+const [browserPath, api, folder] = process.argv.slice(2);
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
 page.setDefaultTimeout(240_000);
@@ -20,8 +20,7 @@ after(() => browser.close());
 /** @type {Record<string, RegExp>} */
 const expected = { "word.png": /ocean/i, "colour.png": /green/ };
 
-const { cases } = JSON.parse(readFileSync(`${folder}/pictures.json`, "utf8"));
-for (const { picture, question } of cases.slice(0, Number(count))) {
+for (const { picture, question } of JSON.parse(readFileSync(`${folder}/pictures.json`, "utf8")).cases) {
   test(`the model sees ${picture}`, async () => {
     await page.getByRole("button", { name: "New chat", exact: true }).click();
     await page.setInputFiles("#files", `${folder}/${picture}`);

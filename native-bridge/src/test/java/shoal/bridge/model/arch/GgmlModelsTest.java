@@ -92,8 +92,7 @@ class GgmlModelsTest {
 
     Stream<DynamicTest> tokenByToken(GgmlBuilds build) {
         return FOLDERS.stream()
-                .flatMap(folder -> each(
-                        build, folder, References.SAMPLE, (ggml, file, model) -> compare(ggml, file, model, 0, 1)));
+                .flatMap(folder -> each(build, folder, ".*", (ggml, file, model) -> compare(ggml, file, model, 0, 1)));
     }
 
     private static void givesTheReference(Kernels ggml, ModelFile file, JsonNode model) {

@@ -28,14 +28,13 @@ import shoal.bridge.model.StageSettings;
 @Tag("slow")
 class GgmlVulkanTest {
     @Test
-    void computesTheModelsWithTheValidationLayersSilent() throws Exception {
+    void computesEveryModelWithTheValidationLayersSilent() throws Exception {
         SharedData.file("testdata/arch/references.json");
         var builder = new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "--enable-native-access=ALL-UNNAMED",
                 "-XX:TieredStopAtLevel=1",
                 "-Dshoal.repository=" + System.getProperty("shoal.repository"),
-                "-Dshoal.exhaustive=" + Boolean.getBoolean("shoal.exhaustive"),
                 "-cp",
                 System.getProperty("java.class.path"),
                 GgmlVulkanTest.class.getName(),

@@ -24,12 +24,12 @@ final class References {
     static final String ASSISTANT = "gemma4-assistant";
 
     /**
-     * A pattern for the models of the dearest tests on emulated devices: one for each kind of layer. Cheaper tests give every model to
+     * A pattern for the models of the dearest test on an emulated device: one for each kind of layer. Cheaper tests give every model to
      * the same kernels.
      */
     static final String SAMPLE = Boolean.getBoolean("shoal.exhaustive")
             ? ".*"
-            : "gemma3|gpt-oss|qwen35moe|deepseek2|gemma4-e2b|nemotron_h|glm5-next|quant256-Q4_K_M|quant128-Q8_0";
+            : "qwen35moe|deepseek2|gemma4-e2b|nemotron_h|glm5-next";
 
     private static final Map<String, Path> MADE = new ConcurrentHashMap<>();
 

@@ -47,7 +47,7 @@ import tools.jackson.databind.node.ObjectNode;
 @Tag("slow")
 final class RecentFamiliesIT {
     private static final int STREAMS = 3;
-    private static final int TOKENS = 1500;
+    private static final int TOKENS = 2000;
     private static final int IMAGE_TOKENS = 600;
 
     /** Each event has three lines. After so many, the answers are well past their first checkpoint. */
@@ -55,10 +55,6 @@ final class RecentFamiliesIT {
 
     /** With the profiles' F16 cache, its fourth answer leaves the reference here, in one process too. F32 keeps to it. */
     private static final int DEEPSEEK4_TOKENS = 15;
-
-    /** These send more between their stages than one vector a token, or keep more than keys and values. HybridFamiliesTest cuts all. */
-    private static final List<String> WIDE_OR_STATEFUL =
-            List.of("deepseek4", "gemma4-e2b", "qwen4exp", "nemotron_h_moe");
 
     @TempDir
     private Path directory;
@@ -108,14 +104,10 @@ final class RecentFamiliesIT {
 
     /** Each layer is a stage, so every cut is made, and two of them lie between nodes. */
     @Test
-    void familiesGiveTheTokensOfLlamaCpp() throws Exception {
-        List<JsonNode> models = Program.JSON
+    void everyFamilyGivesTheTokensOfLlamaCpp() throws Exception {
+        JsonNode models = Program.JSON
                 .readTree(TinyModels.file("qwen35").resolveSibling("references.json"))
-                .path("models")
-                .valueStream()
-                .filter(model -> Program.EXHAUSTIVE
-                        || WIDE_OR_STATEFUL.contains(model.path("name").asString()))
-                .toList();
+                .path("models");
         for (JsonNode model : models) {
             Path path = TinyModels.file(model.path("name").asString());
             try (ModelFile file = ModelFile.open(path)) {

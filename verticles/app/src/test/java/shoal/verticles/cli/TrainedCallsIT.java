@@ -185,7 +185,7 @@ final class TrainedCallsIT {
             List<String> written = chats.stream().map(TrainedCallsIT::tokens).toList();
             long withCalls =
                     written.stream().filter(text -> !callsIn(text).isEmpty()).count();
-            assertTrue(withCalls >= all.size() * 3 / 4, () -> "too few calls to prove anything: " + written);
+            assertTrue(4 * withCalls >= 3 * all.size(), () -> "too few calls to prove anything: " + written);
 
             // What an API writes does not depend on the model, and the mixture computes a quarter as much.
             for (Api api : Program.EXHAUSTIVE || model.contains("a400m") ? List.of(Api.values()) : List.of(Api.CHAT)) {

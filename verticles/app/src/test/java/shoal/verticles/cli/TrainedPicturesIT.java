@@ -93,8 +93,7 @@ final class TrainedPicturesIT {
                         sources.resolve("pictures.test.js").toString(),
                         BrowserPrograms.chromium().toString(),
                         JoinIT.api(machine),
-                        TwoMachines.trained("").toString(),
-                        String.valueOf(Program.EXHAUSTIVE ? CASES.size() : 1)));
+                        TwoMachines.trained("").toString()));
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }
 }
