@@ -15,6 +15,9 @@ public enum SignatureScheme {
     private final String algorithm;
     private final String keyAlgorithm;
 
+    @SuppressWarnings("ImmutableEnumChecker") // It changes no result.
+    private final CheckedSignatures checked = new CheckedSignatures(4096);
+
     SignatureScheme(String algorithm, String keyAlgorithm) {
         this.algorithm = algorithm;
         this.keyAlgorithm = keyAlgorithm;
@@ -22,6 +25,10 @@ public enum SignatureScheme {
 
     /** False also for bytes that are no key or no signature. @param publicKey a SubjectPublicKeyInfo */
     public boolean verifies(byte[] publicKey, byte[] message, byte[] signature) {
+        return checked.verifies(publicKey, message, signature, () -> check(publicKey, message, signature));
+    }
+
+    private boolean check(byte[] publicKey, byte[] message, byte[] signature) {
         try {
             var verifier = Signature.getInstance(algorithm);
             verifier.initVerify(KeyFactory.getInstance(keyAlgorithm).generatePublic(new X509EncodedKeySpec(publicKey)));
