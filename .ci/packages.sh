@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes the packages, and uses each in a clean Debian root that has no Java and no network, as another user.
 # It needs root, mmdebstrap, buildah and qemu-user; .ci/run installs them.
-# Its arguments are a command that runs beside these checks, once shoal.jar is rebuilt.
+# It packs shoal.jar as it is, which must have the kernels for arm64 too.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dist=$PWD/target/dist
@@ -27,6 +27,7 @@ expect() { # WHAT PATTERN COMMAND…: the command must succeed, and its output m
 }
 
 told_story='Once upon a time.*one process gives exactly the same'
+small_demo='demo --tokens 24 --nodes 1 --shards 1' # The archive runs the whole one, and all packages hold the same files.
 # The role ends with its standard input, which closes when the script does.
 until_ready='until_ready() { coproc role { shoal "$@" --events --exit-with-stdin; }; grep -q ready <&"${role[0]}"; }'
 # With AOTMode=on, a JVM ends if it cannot use its AOT cache.
@@ -41,9 +42,7 @@ buildah copy --quiet "$base" "$root" /
 buildah commit --quiet --rm "$base" $SHOAL_BASE_IMAGE >/dev/null
 inside root '! command -v java && useradd --create-home ann' || fail "the clean root is not as expected"
 
-./shoal package --quick
-"${@:-true}" &
-beside=$!
+./shoal package --quick --as-built
 expect "the checksums are right" 'deb: OK' env -C "$dist" sha256sum --check SHA256SUMS
 expect "the formula names the archive's checksum" "$(sha256sum <"$dist"/*.tar.xz | cut -d ' ' -f 1)" cat "$dist/shoal.rb"
 expect "the jar has kernels for x86-64 and arm64" ' 2 files' unzip -l "$dist"/*.jar 'native/linux-*/libshoal.so'
@@ -68,7 +67,7 @@ rm -r "$root/opt/my programs" "$root/usr/bin/unpacked"
 
 cp "$dist"/*.deb "$root/shoal.deb"
 expect "deb: install" 'Setting up shoal' inside root 'dpkg --install /shoal.deb'
-expect "deb: demo" "$told_story" inside ann "$strict shoal demo --tokens 24"
+expect "deb: demo" "$told_story" inside ann "$strict shoal $small_demo"
 expect "deb: shoal alone says what to type" 'shoal demo.*shoal up ' inside ann shoal
 expect "deb: generate needs no model" 'stories.*, a little' inside ann 'shoal generate --prompt "Once upon a time" --temperature 0 --tokens 8'
 expect "deb: completion" '^generate$' inside ann \
@@ -88,5 +87,4 @@ buildah rmi --all --force >/dev/null
 container=$(buildah from --quiet oci-archive:"$(echo "$dist"/*.oci.tar)")
 expect "image: entry point" '^\[shoal\]$' buildah inspect --format '{{.OCIv1.Config.Entrypoint}}' "$container"
 expect "image: demo" "^65532.*$told_story" offline unshare --mount-proc buildah run --env "$strict" "$container" -- \
-  sh -c 'id -u && ! command -v java && shoal demo --tokens 24'
-wait $beside
+  sh -c "id -u && ! command -v java && shoal $small_demo"

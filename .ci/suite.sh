@@ -8,7 +8,7 @@ house_tests=HouseTest,PagesTest
 compute_tests='shoal/codec/**/*Test,shoal/bridge/**/*Test'
 bench_tests='shoal/bench/**/*Test,StageAllocationTest'
 # These download nothing, so they can run in a network of their own, where their swarms meet no others.
-offline_tests='NatIT,SlowLinkIT,ServingCommandIT,RecentFamiliesIT,JoinIT,SetUpOnceIT,FailoverIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT,WakeIT,SwarmIT,GroupsIT'
+offline_tests='NatIT,SlowLinkIT,ServingCommandIT,GroupBenchIT,HomeCommandIT,RecentFamiliesIT,JoinIT,SetUpOnceIT,FailoverIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT,WakeIT,SwarmIT,GroupsIT'
 within=() # The command that a lane runs Maven in.
 
 failures() { # LOG: what each failed class logged last and threw, or else Maven's own errors

@@ -1,4 +1,4 @@
-# ./shoal package sources this file for make_packages, and lends it home, jar, fail, build_jar, write_caches and take_notes.
+# ./shoal package sources this file for make_packages, and lends it home, jar, fail, need_jdk, build_jar, write_caches and take_notes.
 # shellcheck shell=bash
 
 here=${home:?}/config/package
@@ -110,12 +110,18 @@ make_image() {
   return 1
 }
 
-make_packages() { # [--quick]
-  local os arch version cache option level=6 status=0
+need_jar() {
+  [ -f "$jar" ] || fail "there is no shoal.jar to pack. Leave out --as-built."
+  need_jdk jlink
+}
+
+make_packages() { # [--quick] [--as-built]
+  local os arch version cache option level=6 status=0 prepare=build_jar
   for option in "$@"; do
     case $option in
       --quick) level=0 ;;
-      *) fail "package takes --quick, which compresses less, and nothing else; not '$option'." ;;
+      --as-built) prepare=need_jar ;;
+      *) fail "package takes --quick, which compresses less, and --as-built, which packs shoal.jar as it is; not '$option'." ;;
     esac
   done
   find_platform
@@ -130,7 +136,7 @@ make_packages() { # [--quick]
     [ -z "${SHOAL_KERNELS:-}" ] || { mkdir -p "$native" && cp -R "$SHOAL_KERNELS"/. "$native"; }
     [ -f "$native/windows-$arch/shoal.dll" ] || say "the package gets no native kernels, and will be slower. docs/operate/PACKAGES.md says how to add them."
   fi
-  build_jar
+  $prepare
   set -eo pipefail
   umask 022
   version=$("$JAVA_HOME/bin/java" -jar "$jar" --version | tr -d '\r')
