@@ -651,7 +651,7 @@
         </property>
       </activation>
       <properties>
-        <shoal.test.excluded>slow,package</shoal.test.excluded>
+        <shoal.test.excluded>slow,package,exhaustive</shoal.test.excluded>
       </properties>
     </profile>
     <profile>
@@ -662,7 +662,7 @@
         </property>
       </activation>
       <properties>
-        <shoal.test.excluded>package</shoal.test.excluded>
+        <shoal.test.excluded>package,exhaustive</shoal.test.excluded>
       </properties>
     </profile>
     <!-- The group was "shoal" once. Installing a module that had it leaves a pom there that leads to today's coordinates. -->

@@ -1,6 +1,7 @@
-"""Runs one multiple-choice task in lm-eval against Shoal and against transformers, and writes both results as JSON.
+"""Runs one multiple-choice task in lm-eval, and writes the results as JSON. The questions are model-written and model-labelled.
 
-Usage: compare.py HUB_MODEL BASE_URL SERVED_MODEL OUTPUT. The questions are model-written and model-labelled.
+score.py HUB_MODEL OUTPUT BASE_URL SERVED_MODEL   asks Shoal
+score.py HUB_MODEL transformers.json              records the reference; it also needs torch and accelerate
 """
 
 import json
@@ -10,7 +11,7 @@ from pathlib import Path
 import lm_eval
 from lm_eval.tasks import TaskManager
 
-hub_model, base_url, served_model, output = sys.argv[1:]
+hub_model, output, *swarm = sys.argv[1:]
 
 
 def evaluate(backend, **arguments):
@@ -46,8 +47,8 @@ def evaluate(backend, **arguments):
     }
 
 
-results = {
-    "shoal": evaluate("local-completions", base_url=f"{base_url}/completions", model=served_model, tokenizer=hub_model),
-    "transformers": evaluate("hf", pretrained=hub_model, dtype="float32"),
-}
-Path(output).write_text(json.dumps(results))
+if swarm:
+    results = evaluate("local-completions", base_url=f"{swarm[0]}/completions", model=swarm[1], tokenizer=hub_model)
+else:
+    results = evaluate("hf", pretrained=hub_model, dtype="float32")
+Path(output).write_text(json.dumps(results) + "\n")

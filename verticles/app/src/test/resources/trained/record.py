@@ -38,6 +38,9 @@ def pictures():
     colour = Image.new("RGB", (100, 420), "white")  # four tiles in a column, as the word has four in a row
     ImageDraw.Draw(colour).ellipse((5, 165, 95, 255), "green")
     colour.save(HERE / "colour.png")
+    both = Image.new("RGB", (600, 140), "white")  # for the page
+    ImageDraw.Draw(both).text((300, 70), "OCEAN", "green", ImageFont.load_default(96), anchor="mm")
+    both.save(HERE / "both.png")
     name = OPEN + "SmolVLM-256M-Instruct"
     processor = transformers.AutoProcessor.from_pretrained(name, backend="pil")
     model = transformers.AutoModelForImageTextToText.from_pretrained(name, dtype=torch.float32)

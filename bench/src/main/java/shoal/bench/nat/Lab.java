@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import shoal.bench.report.FatJar;
 import shoal.verticles.cli.Main;
 import shoal.verticles.cli.Relaunch;
 
@@ -87,9 +88,11 @@ final class Lab implements AutoCloseable {
     static List<String> java(Class<?> main, String... arguments) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(Relaunch.FLAGS);
-        command.addAll(
-                List.of("-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"), main.getName()));
+        Optional<Path> jar = FatJar.onClassPath().filter(_ -> main == Main.class);
+        command.addAll(jar.map(Relaunch::roleFlags).orElse(Relaunch.FLAGS));
+        command.addAll(List.of("-XX:TieredStopAtLevel=1", "-Dshoal.relaunched=true", "-cp"));
+        command.add(jar.map(Path::toString).orElse(System.getProperty("java.class.path")));
+        command.add(main.getName());
         command.addAll(List.of(arguments));
         return command;
     }

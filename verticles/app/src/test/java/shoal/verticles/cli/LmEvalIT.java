@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
 
-/** lm-eval scores a published model on two nodes as it scores the same model in transformers. */
+/** lm-eval scores a published model on two nodes as it has scored the same model in transformers. */
 @Tag("slow")
 final class LmEvalIT {
     private static final Path TASK = Program.REPOSITORY.resolve("verticles/app/src/test/lm-eval");
@@ -41,16 +41,14 @@ final class LmEvalIT {
             }
             run(
                     python,
-                    TASK.resolve("compare.py"),
+                    TASK.resolve("score.py"),
                     PublishedModels.SMOL.substring("hf.co/".length()),
+                    results,
                     coordinator.awaitEvent("ready").path("api").asString(),
-                    coordinator.awaitEvent("swarm_ready").path("model").asString(),
-                    results);
+                    coordinator.awaitEvent("swarm_ready").path("model").asString());
         }
-        JsonNode both = Program.JSON.readTree(results);
-        JsonNode ours = both.required("shoal");
-        JsonNode theirs = both.required("transformers");
-        System.out.println(both);
+        JsonNode ours = Program.JSON.readTree(results);
+        JsonNode theirs = Program.JSON.readTree(TASK.resolve("transformers.json"));
         for (String result : new String[] {"acc", "acc_norm", "greedy"}) {
             assertEquals(theirs.required(result), ours.required(result), result);
         }

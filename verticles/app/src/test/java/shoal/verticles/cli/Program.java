@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.VectorModule;
@@ -133,15 +134,24 @@ public final class Program implements AutoCloseable {
         return command;
     }
 
-    /** The words that start any command as an installed {@code shoal} does, for scripts. The script chooses the JVM's flags. */
+    /** The words that start any command, for scripts: a machine as {@link #command} does, and all else as an installed {@code shoal} does. */
     static List<String> launcher() {
-        return List.of(
-                "sh",
-                "-c",
-                ". \"$0/config/package/start.sh\" && start \"$@\"",
-                REPOSITORY.toString(),
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                JAR.getParent().toString());
+        List<String> machine = command("up");
+        String script = """
+                case $1 in up | join | serve) exec %s "$@" ;; esac
+                . %s && start %s "$@"
+                """.formatted(
+                        quoted(machine.subList(0, machine.size() - 1)),
+                        quoted(List.of(REPOSITORY.resolve("config/package/start.sh"))),
+                        quoted(List.of(machine.getFirst(), JAR.getParent())));
+        return List.of("sh", "-c", script, "shoal");
+    }
+
+    /** For a shell. */
+    static String quoted(List<?> words) {
+        return words.stream()
+                .map(word -> "'" + word.toString().replace("'", "'\\''") + "'")
+                .collect(Collectors.joining(" "));
     }
 
     /** Starts a command as a user would, {@code java -jar shoal.jar …}, without any flag. */

@@ -46,7 +46,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** Models with recurrent states, sliding windows, wide rows and draft blocks, on nodes in processes of their own. */
 @Tag("slow")
 final class RecentFamiliesIT {
-    private static final int STREAMS = 3;
+    private static final int STREAMS = Program.EXHAUSTIVE ? 3 : 2;
     private static final int TOKENS = 2000;
     private static final int IMAGE_TOKENS = 600;
 
@@ -102,7 +102,7 @@ final class RecentFamiliesIT {
         }
     }
 
-    /** Each layer is a stage, so every cut is made, and two of them lie between nodes. */
+    /** Each layer is a stage, so every cut is made, and some lie between nodes. */
     @Test
     void everyFamilyGivesTheTokensOfLlamaCpp() throws Exception {
         JsonNode models = Program.JSON
@@ -119,7 +119,7 @@ final class RecentFamiliesIT {
                                 model.path("name").asString() + "-");
             }
         }
-        start(directory.resolve("seeds"), 3);
+        start(directory.resolve("seeds"), Program.EXHAUSTIVE ? 3 : 2);
         for (JsonNode model : models) {
             String name = model.path("name").asString();
             RoleProcess coordinator = coordinatorHere(name);

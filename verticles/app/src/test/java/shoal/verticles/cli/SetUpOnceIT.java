@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -218,10 +217,7 @@ final class SetUpOnceIT {
 
     @Test
     void anInvitationHasTheAddressThatTheMachineHasNow() throws Exception {
-        String shoal = Program.command("up").stream()
-                .takeWhile(word -> !word.equals("up"))
-                .map(word -> "'" + word + "'")
-                .collect(Collectors.joining(" "));
+        String shoal = Program.quoted(Program.launcher());
         String script = """
         %1$s up '%2$s' --no-port-mapping --no-invitation --log-level info --set coordinator.warmUpSeconds=0 2>&1 | while read -r line; do
           case $line in
