@@ -146,7 +146,8 @@ final class DemoIT {
     @Tag("slow")
     void oneTwoAndFourMachinesGiveTheSameAnswerAndLeaveNothingBehind() throws IOException {
         Path temporary = Files.createDirectories(directory.resolve("tmp"));
-        program.environment("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
+        // Each round waits until the compilers are calm, which C1 alone is much sooner.
+        program.environment("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -Djava.io.tmpdir=" + temporary);
         var demo = program.start("demo", "demo", "--together", "--json", "--prompt", "Once", "--tokens", "11");
         // Each wait has a limit of its own, which the whole demo can exceed on a busy machine.
         List.of("machine-1 ", "machine-2 ", "machine-4 ").forEach(demo::awaitLog);

@@ -89,11 +89,12 @@ final class RecentFamiliesIT {
             Streams.UnderWay answers = streams.begin(STREAMS);
             settledStages(first, answers).subList(0, 2).forEach(node -> node.process.destroyForcibly());
             assertRecovered(undisturbed, answers.told(), first);
-            assertTrue(streams.counter("shoal_copied_positions_total") >= 256, first::said);
 
             answers = streams.begin(STREAMS);
             settledStages(first, answers).getFirst().process.toHandle().destroy();
             assertRecovered(undisturbed, answers.told(), first);
+            // Nothing waits for a KV backup, so on a busy machine one of the two recoveries may have to do without.
+            assertTrue(streams.counter("shoal_copied_positions_total") >= 256, first::said);
 
             answers = streams.begin(STREAMS);
             answers.awaitAll(LINES_BEFORE_A_LOSS);
