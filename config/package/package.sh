@@ -97,7 +97,7 @@ make_deb() {
     KILOBYTES "$(du -sk "$root/usr" | cut -f 1)" >"$root/DEBIAN/control"
   (cd "$root" && find usr -type f -exec md5sum {} + >DEBIAN/md5sums)
   # With SOURCE_DATE_EPOCH, dpkg-deb would change the jar's time.
-  env -u SOURCE_DATE_EPOCH dpkg-deb --root-owner-group -Zxz "-z$level" --build "$root" "$dist/shoal_${version}_$architecture.deb" >/dev/null
+  env -u SOURCE_DATE_EPOCH dpkg-deb --root-owner-group "${deb_compression[@]}" --build "$root" "$dist/shoal_${version}_$architecture.deb" >/dev/null
   rm -rf "$root"
 }
 
@@ -116,10 +116,10 @@ need_jar() {
 }
 
 make_packages() { # [--quick] [--as-built]
-  local os arch version cache option level=6 status=0 prepare=build_jar
+  local os arch version cache option level=6 deb_compression=(-Zxz -z6) status=0 prepare=build_jar
   for option in "$@"; do
     case $option in
-      --quick) level=0 ;;
+      --quick) level=0 deb_compression=(-Zgzip -z1) ;;
       --as-built) prepare=need_jar ;;
       *) fail "package takes --quick, which compresses less, and --as-built, which packs shoal.jar as it is; not '$option'." ;;
     esac

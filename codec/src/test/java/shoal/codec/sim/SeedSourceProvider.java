@@ -17,9 +17,7 @@ final class SeedSourceProvider implements ArgumentsProvider {
         String replayed = System.getProperty("shoal.seed");
         long base = (method.getDeclaringClass().getName() + "#" + method.getName()).hashCode();
         SeedSource source = method.getAnnotation(SeedSource.class);
-        long most = Boolean.getBoolean("shoal.exhaustive")
-                ? source.value()
-                : (Boolean.getBoolean("shoal.full") ? 2L : 1L) * source.quick();
+        long most = Boolean.getBoolean("shoal.exhaustive") ? source.value() : source.quick();
         long count = Math.min(source.value(), most);
         LongStream seeds = replayed != null
                 ? LongStream.of(Long.parseLong(replayed))

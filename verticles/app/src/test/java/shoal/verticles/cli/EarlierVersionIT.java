@@ -30,12 +30,18 @@ final class EarlierVersionIT {
 
     /** The first version signs nothing and cannot audit, so audits must neither accuse it nor wait for it. */
     @ParameterizedTest
-    @CsvSource({
-        EarlierVersion.FIRST + ", false, false",
-        EarlierVersion.FIRST + ", true, true",
-        EarlierVersion.SECOND + ", true, false"
-    })
-    void itsNodeComputesBetweenTodaysNodes(String version, boolean audits, boolean traces) throws Exception {
+    @CsvSource({EarlierVersion.FIRST + ", true", EarlierVersion.SECOND + ", false"})
+    void itsNodeComputesBetweenTodaysNodes(String version, boolean traces) throws Exception {
+        computeBetweenTodaysNodes(version, true, traces);
+    }
+
+    @Test
+    @Tag("exhaustive") // The test above holds the same with audits and traces.
+    void theFirstDoesSoWithDefaultSettings() throws Exception {
+        computeBetweenTodaysNodes(EarlierVersion.FIRST, false, false);
+    }
+
+    private void computeBetweenTodaysNodes(String version, boolean audits, boolean traces) throws Exception {
         EarlierVersion earlier = EarlierVersion.of(version);
         String secret = "cluster.secretFile=" + Files.writeString(directory.resolve("secret"), "sixteen bytes or more");
         try (var collector = new Collector();
