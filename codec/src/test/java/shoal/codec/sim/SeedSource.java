@@ -13,6 +13,6 @@ import org.junit.jupiter.params.provider.ArgumentsSource;
 public @interface SeedSource {
     int value();
 
-    /** For a costly test, how many of them the quick suite runs. {@code --full} runs twice as many, and {@code --exhaustive} all. */
+    /** For a costly test, how many of them run. {@code --exhaustive} runs all. */
     int quick() default Integer.MAX_VALUE;
 }
