@@ -1,7 +1,6 @@
 package shoal.codec.base;
 
-import java.util.Collections;
-import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.function.BooleanSupplier;
 
@@ -11,7 +10,7 @@ import java.util.function.BooleanSupplier;
  */
 final class CheckedSignatures {
     private final int most;
-    private final SequencedSet<Hash256> right = Collections.newSequencedSetFromMap(new LinkedHashMap<>());
+    private final SequencedSet<Hash256> right = new LinkedHashSet<>();
 
     CheckedSignatures(int most) {
         this.most = most;
@@ -33,8 +32,7 @@ final class CheckedSignatures {
     }
 
     private synchronized void keep(Hash256 all) {
-        right.remove(all);
-        right.add(all);
+        right.addLast(all);
         if (right.size() > most) {
             right.removeFirst();
         }
