@@ -49,7 +49,6 @@ class NatIT {
 
     /** The bench fails if the text differs, or if the layers do not lie in both homes. */
     @Test
-    @Tag("exhaustive") // HomesIT holds the same with a trained model.
     void routersThatForgetCostNoToken() {
         assertEquals(0, new CommandLine(new NatCommand()).execute("--routers=port", "--parts=forget"));
     }

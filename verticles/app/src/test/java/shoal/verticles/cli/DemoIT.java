@@ -148,11 +148,7 @@ final class DemoIT {
         Path temporary = Files.createDirectories(directory.resolve("tmp"));
         // Each round waits until the compilers are calm, which C1 alone is much sooner.
         program.environment("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -Djava.io.tmpdir=" + temporary);
-        var words = new ArrayList<>(List.of("demo", "--together", "--json", "--prompt", "Once", "--tokens", "11"));
-        if (!Program.EXHAUSTIVE) {
-            words.add("--model=" + Program.MODEL); // WidenedModelTest holds the default model to this one's tokens.
-        }
-        var demo = program.start("demo", words.toArray(String[]::new));
+        var demo = program.start("demo", "demo", "--together", "--json", "--prompt", "Once", "--tokens", "11");
         // Each wait has a limit of its own, which the whole demo can exceed on a busy machine.
         List.of("machine-1 ", "machine-2 ", "machine-4 ").forEach(demo::awaitLog);
         assertEquals(0, demo.awaitExit(), demo::said);

@@ -250,14 +250,14 @@ class OnDemandIT {
     @Test
     @Tag("slow")
     @EnabledOnOs(OS.LINUX)
-    void manyLoadsLeaveNothingBehind() throws Exception {
+    void aHundredLoadsLeaveNothingBehind() throws Exception {
         var desk = start("desk", "up");
         var laptop = start("laptop", "join", code(desk));
         JoinIT.api(laptop);
         command("desk", "pull", Program.MODEL.toString());
         cycle(desk, 10);
         Map<Program.Running, Map<String, Long>> before = Map.of(desk, usage(desk), laptop, usage(laptop));
-        cycle(desk, Program.EXHAUSTIVE ? 100 : 60); // One thread or file for each passes the bound.
+        cycle(desk, 100);
         for (var each : before.entrySet()) {
             Path maps = Path.of("/proc/" + each.getKey().process.pid(), "maps");
             await(() -> !Files.readString(maps).matches("(?s).*\\.(gguf|data)\\b.*"));

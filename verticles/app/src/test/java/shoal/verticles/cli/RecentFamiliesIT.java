@@ -46,7 +46,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** Models with recurrent states, sliding windows, wide rows and draft blocks, on nodes in processes of their own. */
 @Tag("slow")
 final class RecentFamiliesIT {
-    private static final int STREAMS = Program.EXHAUSTIVE ? 3 : 2;
+    private static final int STREAMS = 3;
     private static final int TOKENS = 2000;
     private static final int IMAGE_TOKENS = 600;
 
@@ -89,12 +89,11 @@ final class RecentFamiliesIT {
             Streams.UnderWay answers = streams.begin(STREAMS);
             settledStages(first, answers).subList(0, 2).forEach(node -> node.process.destroyForcibly());
             assertRecovered(undisturbed, answers.told(), first);
+            assertTrue(streams.counter("shoal_copied_positions_total") >= 256, first::said);
 
             answers = streams.begin(STREAMS);
             settledStages(first, answers).getFirst().process.toHandle().destroy();
             assertRecovered(undisturbed, answers.told(), first);
-            // Nothing waits for a KV backup, so on a busy machine one of the two recoveries may have to do without.
-            assertTrue(streams.counter("shoal_copied_positions_total") >= 256, first::said);
 
             answers = streams.begin(STREAMS);
             answers.awaitAll(LINES_BEFORE_A_LOSS);
