@@ -604,7 +604,8 @@ class HouseTest {
         may("verticles.projector", "bridge.model", "bridge.vision");
         may("verticles.coordinator", "bridge.kernel", "bridge.vision", "verticles.image");
         may("verticles.cli", "bridge.vision", "verticles.image");
-        may("verticles.fileserver", "codec.metainfo");
+        may("verticles.fileserver", "codec.metainfo", "verticles.sending");
+        may("verticles.sending", "codec.base", "verticles.bus", "verticles.config");
         may("verticles.push", "codec.metainfo", "codec.swarm");
         may(
                 "verticles.coordinator",
@@ -639,6 +640,8 @@ class HouseTest {
         may("verticles.api.page", "verticles.api.http", "verticles.api.routing", "verticles.bus", "verticles.config");
         may("verticles.api.page", "codec.base", "codec.command", "codec.metainfo", "codec.wire");
         may("verticles.api", "verticles.api.page");
+        may("verticles.api", "verticles.store");
+        may("verticles.api.page", "codec.tracker", "verticles.sending", "verticles.store");
         for (String vendor : List.of("openai", "anthropic", "ollama", "llamacpp")) {
             String routes = "verticles.api." + vendor;
             may(routes, "verticles.api.http", "verticles.api.routing", "verticles.api.generation");

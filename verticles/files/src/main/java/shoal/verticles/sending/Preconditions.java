@@ -1,4 +1,4 @@
-package shoal.verticles.fileserver;
+package shoal.verticles.sending;
 
 import io.vertx.core.MultiMap;
 import java.util.List;

@@ -1,4 +1,4 @@
-package shoal.verticles.fileserver;
+package shoal.verticles.sending;
 
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;

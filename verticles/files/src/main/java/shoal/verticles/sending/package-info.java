@@ -1,0 +1,5 @@
+/** Sends the store's files as HTTP responses: ranges, preconditions and the upload limits. */
+@NullMarked
+package shoal.verticles.sending;
+
+import org.jspecify.annotations.NullMarked;
