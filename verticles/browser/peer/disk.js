@@ -45,9 +45,15 @@ async function removeUnused(name) {
   return true;
 }
 
-/** Deletes what is kept of all swarms that no tab is in. */
-export async function clearStorage() {
-  for (const { name } of await listFiles()) await removeUnused(name);
+/**
+ * Deletes what is kept of the swarms that no tab is in.
+ * @param {{only?: string, except?: string}} choice
+ */
+export async function clearStorage({ only, except } = {}) {
+  for (const { name } of await listFiles()) {
+    const [id] = name.split("-");
+    if (id === (only ?? id) && id !== except) await removeUnused(name);
+  }
 }
 
 /** A worker must come from the page's origin. Where this module does not, one of that origin imports it. */

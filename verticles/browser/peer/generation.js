@@ -42,7 +42,9 @@ export class Offer {
 /** The generations with one peer, in both directions. */
 export class Generations {
   #say;
+  #room;
   #offer;
+  #prefills;
   /** @type {Map<unknown, (message: Json) => void>} */
   #asked = new Map();
   /** @type {Map<unknown, AbortController>} */
@@ -50,9 +52,12 @@ export class Generations {
 
   /**
    * @param {(message: object) => void} say
-   * @param {Offer | undefined} offer
+   * @param {() => Promise<void>} room resolves when more should be said
+   * @param {{offer?: Offer, prefills?: import("./prefill-offer.js").PrefillOffer}} offers
    */
-  constructor(say, offer) {
+  constructor(say, room, { offer, prefills }) {
+    this.#room = room;
+    this.#prefills = prefills;
     this.#say = say;
     this.#offer = offer;
   }
@@ -60,6 +65,7 @@ export class Generations {
   /** @param {Json} message */
   handle(message) {
     if (message.type === "inference_request") this.#answer(message);
+    else if (/^inference_(prefill|probe|read)$/.test(String(message.type))) this.#prefill(message);
     else if (message.type === "inference_cancel") this.#answering.get(message.requestId)?.abort();
     else this.#asked.get(message.requestId)?.(message);
   }
@@ -134,6 +140,25 @@ export class Generations {
     } finally {
       exchange.close();
     }
+  }
+
+  /** @param {Json} message */
+  async #prefill(message) {
+    const { requestId } = message;
+    if (typeof requestId !== "string" || requestId.length > 64) return;
+    if (!this.#prefills) return this.#say({ type: "inference_error", requestId, message: "it reads no prompts" });
+    const running = new AbortController();
+    const { signal } = running;
+    const ended = new Promise((resolve) => signal.addEventListener("abort", resolve));
+    /** @param {object} answer */
+    const send = async (answer) => {
+      signal.throwIfAborted();
+      this.#say({ ...answer, requestId });
+      await Promise.race([this.#room(), ended]);
+    };
+    this.#answering.set(requestId, running);
+    await this.#prefills.answer(message, send, signal);
+    if (this.#answering.get(requestId) === running) this.#answering.delete(requestId);
   }
 
   /** @param {Json} message */

@@ -35,6 +35,8 @@ export interface Options {
   signalling?: string[];
   /** Web servers for what no peer has: a torrent's web seeds, or a manifest's folder. */
   webSeeds?: string[];
+  /** Makes the requests for shards to web seeds, for example with a key added. */
+  fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** STUN and TURN servers; none by default. A function is asked for each connection, so it can renew credentials. */
   iceServers?: RTCIceServer[] | (() => RTCIceServer[] | Promise<RTCIceServer[]>);
   /** "all" tries direct ways first. "relay" uses only TURN, which hides this machine's address from peers. */
@@ -65,10 +67,12 @@ export interface Options {
   computeHash?: (bytes: Uint8Array<ArrayBuffer>, algorithm: "blake3") => string | Promise<string>;
   /** Allows `generate`. The peer that answers reads the prompt, and can answer anything. */
   remoteGeneration?: boolean;
-  /** Allows `prefill`. The node that reads the prompt sees it, and can send any state. */
+  /** Allows `prefill`. The peer that reads the prompt sees it, and can send any state. */
   remotePrefill?: boolean;
   /** Generates for peers: by default one answer at a time, of at most 1024 tokens. */
   offerGeneration?: { models: string[]; generate: Generate; maxTokens?: number; concurrency?: number };
+  /** Reads prompts for peers, one at a time, of at most 4096 tokens by default. `msPerToken` lets them judge whether that pays. */
+  offerPrefill?: { prefill: Prefill; msPerToken: number; maxTokens?: number };
 }
 
 /** "webtorrent" stands for every client that is not Shoal's. */
@@ -84,6 +88,8 @@ export interface Peer {
   readonly label: string;
   /** The models that it offers to generate with. */
   readonly models: string[];
+  /** Whether it may read prompts for this tab. */
+  readonly prefills: boolean;
   /** The median of the last five round trips. */
   readonly latencyMs: number | undefined;
   /** Verified bytes. */
@@ -112,6 +118,8 @@ export interface Stats {
   bySource: Record<Origin, number>;
   /** How many shards were verified by "sha256", "blake3", or a v1 torrent's weaker "sha1". */
   verifiedBy: Record<string, number>;
+  /** How many shards did not match their hashes, from any source or from the storage. */
+  corrupt: number;
   uploaded: number;
   /** Bytes through TURN servers, in both directions and with the protocols' overhead. */
   relayed: number;
@@ -162,11 +170,15 @@ export interface PrefillRequest {
   cacheType?: "f32" | "f16" | "q8_0";
 }
 
+export type Prefill = (request: PrefillRequest, signal: AbortSignal) => AsyncIterable<StatePart>;
+
 export interface PrefillOptions {
+  /** Who gets the prompt: "node" by default. Any tab of the swarm can offer to. */
+  from?: "node" | "tab";
   signal?: AbortSignal;
-  /** With what this tab has measured, the node is used only if it is faster, and given up when the tab would be done. */
+  /** With what this tab has measured, the peer is used only if it is faster, and given up when the tab would be done. */
   local?: { msPerToken: number; bytesPerToken: number };
-  /** The longest wait for the node's next message: 10000. */
+  /** The longest wait for the peer's next message: 10000. */
   timeoutMs?: number;
 }
 
@@ -261,7 +273,7 @@ export class P2PSwarm extends Emitter<SwarmEvents> {
   getFastestPeer(modelId?: string): Peer | undefined;
   /** Asks the fastest peer, then the next, then the fallback. Each goes on from the text that has come so far. */
   generate(request: GenerationRequest, options?: GenerationOptions): AsyncGenerator<Token>;
-  /** Has the nearest node read a prompt. Fails with "unavailable" when the page should read it itself. */
+  /** Has the nearest node, or tab, read a prompt. Fails with "unavailable" when the page should read it itself. */
   prefill(request: PrefillRequest, options?: PrefillOptions): AsyncGenerator<StatePart>;
 
   /** Connects two tabs without a server: give `offer` to the other's `answerOffer`, and its result to `accept`. */
@@ -330,11 +342,50 @@ export function p2pTransport(
   request: TransportRequest,
 ) => Promise<{ data: Uint8Array; rangeStart: number; totalSize: number } | { miss: boolean }>;
 
+/** What this module uses of Doppler's KV cache. */
+export interface DopplerCache {
+  layout: string;
+  kvDtype: string;
+  windowSize?: number;
+  numHeads: number;
+  headDim: number;
+  kvSize: number;
+  layers: { keysGPU: GPUBuffer; valuesGPU: GPUBuffer; seqLen: number }[];
+  updateFromGPU(layer: number, keys: GPUBuffer, values: GPUBuffer, first: number, count: number): void;
+  clone(): DopplerCache;
+  destroy(): void;
+}
+
+/** What this module uses of the result of Doppler's `createPipeline`. */
+export interface DopplerPipeline {
+  kvCache: DopplerCache;
+  gpuContext: { device: GPUDevice };
+  modelConfig: { layerTypes?: string[] | null };
+  reset(): void;
+  prefillKVOnly(prompt: string, options: object): Promise<{ cache: DopplerCache }>;
+}
+
+export interface DopplerStateOptions {
+  /** True for the Llama family, whose GGUF files interleave the two halves of each key. Both sides must agree. */
+  interleavedKeys?: boolean;
+}
+
+/** For `offerPrefill`. Each prompt resets the pipeline, so it must not generate meanwhile. */
+export function dopplerPrefill(pipeline: DopplerPipeline, options?: DopplerStateOptions): Prefill;
+
+/** Makes the parts of a prefill into a prefix for Doppler's `generateWithPrefixKV`. Destroy its `cache` afterwards. */
+export function dopplerPrefix(
+  pipeline: DopplerPipeline,
+  request: PrefillRequest,
+  parts: AsyncIterable<StatePart>,
+  options?: DopplerStateOptions,
+): Promise<{ cache: DopplerCache; seqLen: number; tokens: number[] }>;
+
 /** The indexes of the shards that an expert lies in, ascending. */
 export function getShardsForExpert(manifest: Manifest, expert: Expert): number[];
 
 /** Why this page cannot be a peer, in a sentence with the remedy; undefined if it can. */
 export function whyUnsupported(): string | undefined;
 
-/** Deletes what OPFS holds of all swarms that no tab is in. */
-export function clearStorage(): Promise<void>;
+/** Deletes what OPFS holds of the swarms that no tab is in: of all, or as chosen by their `infoHash`. */
+export function clearStorage(choice?: { only?: string; except?: string }): Promise<void>;

@@ -1,5 +1,6 @@
 export { clearStorage } from "./disk.js";
 export { p2pTransport, shardLoader } from "./doppler.js";
+export { dopplerPrefill, dopplerPrefix } from "./doppler-state.js";
 export { SwarmError } from "./errors.js";
 export { getShardsForExpert } from "./experts.js";
 export { whyUnsupported } from "./options.js";

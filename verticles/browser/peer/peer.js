@@ -22,6 +22,7 @@ import { Wire } from "./wire.js";
  * @property {import("./upload.js").Library} library
  * @property {import("./metadata.js").Metadata | undefined} metadata undefined in a manifest's swarm, which has no wire
  * @property {import("./generation.js").Offer | undefined} offer
+ * @property {import("./prefill-offer.js").PrefillOffer | undefined} prefills
  * @property {import("./relay.js").RelayBudget} relay
  * @property {import("./exchange.js").PeerExchange | undefined} exchange
  * @property {(peer: Peer) => void} changed
@@ -40,6 +41,7 @@ export class Peer {
   kind;
   /** @type {string[]} */
   models = [];
+  prefills = false;
   downloaded = 0;
   relayed = false;
   #connection;
@@ -71,14 +73,19 @@ export class Peer {
     this.#host = host;
     this.wire = metadata && new Wire(channel, library, metadata, host.peerId, changed);
     this.bulk = shoal && new Bulk(shoal.bulk, say, library, changed);
-    this.generations = shoal && new Generations(say, host.offer);
+    this.generations = shoal && new Generations(say, () => shoal.control.room(), host);
     connection.onClose.push((reason) => {
       for (const part of [this.wire, this.bulk, this.generations]) part?.close(reason);
     });
   }
 
   start() {
-    this.say({ type: "hello", kind: "tab", models: this.#host.offer?.models ?? [] });
+    this.say({
+      type: "hello",
+      kind: "tab",
+      models: this.#host.offer?.models ?? [],
+      prefills: Boolean(this.#host.prefills),
+    });
     this.bulk?.sendBitfield();
     this.#connection.shoal?.control.onMessage((data) => this.#handle(parseJson(data)));
     this.wire?.listen();
@@ -193,6 +200,7 @@ export class Peer {
     else if (type === "hello") {
       this.kind = kind === "node" ? "node" : "tab";
       this.models = Array.isArray(models) ? models.slice(0, MAX_MODELS).map(quoted) : [];
+      this.prefills = this.kind === "node" ? this.models.length > 0 : message.prefills === true;
       this.#host.changed(this);
       if (this.kind === "tab") this.#host.exchange?.greet(this);
     } else if (type === "peers" || type === "signal") this.#host.exchange?.handle(this, message);

@@ -1,4 +1,4 @@
-// Remote prefill over the control channel. The node that reads the prompt sees it.
+// Remote prefill over the control channel. The peer that reads the prompt sees it.
 
 import { KIB, MIB } from "./bytes.js";
 import { quoted, reasonOf, SwarmError, seconds } from "./errors.js";
@@ -14,7 +14,7 @@ const MAX_REQUEST = 250 * KIB;
 const MAX_PART = 256 * MIB;
 const PROBE = MIB;
 
-/** Measurements are short and noisy, so the node must promise to need at most this share of the tab's time. */
+/** Measurements are short and noisy, so the peer must promise to need at most this share of the tab's time. */
 const MARGIN = 0.75;
 
 /** For the deadline, attention doubles a token's time every so many positions. */
@@ -22,21 +22,21 @@ const DEPTH_OF_DOUBLING = 1024;
 const GRACE_MS = 1000;
 
 /**
- * Asks the nearest node. After a failure the page reads the prompt itself, from the end of the last chunk that it has whole.
+ * Asks the nearest node, or tab. After a failure the page reads the prompt itself, from the end of the last chunk that it has whole.
  * @param {PrefillRequest} request
  * @param {Peer[]} peers the nearest first
  * @param {PrefillOptions} options
  * @returns {AsyncGenerator<StatePart>}
  */
 export async function* prefill({ tokens, cacheType = "f16" }, peers, options) {
-  const { signal, local, timeoutMs = GENERATION_TIMEOUT_MS } = options;
+  const { signal, local, from = "node", timeoutMs = GENERATION_TIMEOUT_MS } = options;
   const read = { type: "inference_read", tokens: Array.from(tokens), cacheType };
   if (!read.tokens.length || !read.tokens.every(Number.isInteger) || JSON.stringify(read).length > MAX_REQUEST) {
     throw new SwarmError("malformed", "A prefill needs a list of token ids that takes at most 250 KiB as JSON.");
   }
-  const node = peers.find((peer) => peer.kind === "node" && !peer.closed);
-  const exchange = node?.generations?.open(signal);
-  if (!node || !exchange) throw new SwarmError("unavailable", "No node computes for tabs. Read the prompt here.");
+  const reader = peers.find((peer) => peer.kind === from && !peer.closed);
+  const exchange = reader?.generations?.open(signal);
+  if (!reader || !exchange) throw new SwarmError("unavailable", `No ${from} computes for tabs. Read the prompt here.`);
   try {
     exchange.say({ type: "inference_prefill" });
     const offer = await expect(exchange, "inference_offer", timeoutMs);
@@ -55,7 +55,10 @@ export async function* prefill({ tokens, cacheType = "f16" }, peers, options) {
     }
   } catch (failure) {
     signal?.throwIfAborted();
-    throw new SwarmError("unavailable", `${node.label} does not read the prompt: ${reasonOf(failure)}. Read it here.`);
+    throw new SwarmError(
+      "unavailable",
+      `${reader.label} does not read the prompt: ${reasonOf(failure)}. Read it here.`,
+    );
   } finally {
     exchange.close();
   }

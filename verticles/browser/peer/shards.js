@@ -30,6 +30,7 @@ export class Shards {
   here = new Bitfield();
   count = 0;
   bytes = 0;
+  corrupt = 0;
   /** @type {Record<Origin, number>} */
   byOrigin = { node: 0, tab: 0, webtorrent: 0, http: 0, local: 0 };
   /** @type {Record<string, number>} How many shards each hash has vouched for. */
@@ -184,12 +185,14 @@ export class Shards {
    * @param {number} index
    * @param {Bytes} bytes
    */
-  #verify(index, bytes) {
-    return this.content.verify(index, bytes).catch((failure) => {
+  async #verify(index, bytes) {
+    const hash = await this.content.verify(index, bytes).catch((failure) => {
       this.#cannotVerify = true;
       this.close(new SwarmError("unsupported", `The hash function failed: ${reasonOf(failure)}`));
       return undefined;
     });
+    if (!hash && !this.#cannotVerify) this.corrupt++;
+    return hash;
   }
 
   /**

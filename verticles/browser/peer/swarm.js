@@ -14,6 +14,7 @@ import { Metadata } from "./metadata.js";
 import { usable, whyUnsupported, withDefaults } from "./options.js";
 import { Peer } from "./peer.js";
 import { prefill } from "./prefill.js";
+import { PrefillOffer } from "./prefill-offer.js";
 import { streamOf } from "./reader.js";
 import { RelayBudget } from "./relay.js";
 import { Shards } from "./shards.js";
@@ -46,6 +47,7 @@ export class P2PSwarm extends Emitter {
   #store;
   #relay;
   #offer;
+  #prefills;
   /** @type {Library} */
   #library;
   /** @type {Metadata | undefined} */
@@ -87,6 +89,7 @@ export class P2PSwarm extends Emitter {
     this.#store = new Store(this.#options.memoryBytes, this.#warn);
     this.#relay = new RelayBudget(this.#options);
     this.#offer = options.offerGeneration && new Offer(options.offerGeneration);
+    this.#prefills = options.offerPrefill && new PrefillOffer(options.offerPrefill);
     this.#library = {
       content: undefined,
       offered: new Bitfield(),
@@ -239,6 +242,7 @@ export class P2PSwarm extends Emitter {
       size: shards?.content.size ?? 0,
       bySource: { node: 0, tab: 0, webtorrent: 0, http: 0, local: 0, ...shards?.byOrigin },
       verifiedBy: { ...shards?.verifiedBy },
+      corrupt: shards?.corrupt ?? 0,
       uploaded: this.getPeers().reduce((sum, peer) => sum + peer.uploaded, this.#uploadedBefore),
       relayed: this.#relay.total,
       experts: { hits: 0, late: 0, misses: 0, evictions: 0, ...shards?.experts.stats },
@@ -262,9 +266,15 @@ export class P2PSwarm extends Emitter {
    */
   prefill(request, options = {}) {
     if (!this.#options.remotePrefill) {
-      throw new SwarmError("unsupported", "A node would read the prompt. Allow that with the option remotePrefill.");
+      throw new SwarmError("unsupported", "A peer would read the prompt. Allow that with the option remotePrefill.");
     }
-    return prefill(request, this.#generating(undefined), options);
+    return prefill(
+      request,
+      this.getPeers()
+        .filter((peer) => peer.prefills)
+        .sort(byLatency),
+      options,
+    );
   }
 
   async createOffer() {
@@ -394,8 +404,7 @@ export class P2PSwarm extends Emitter {
     if (content.verifiable) await shards.resume();
     if (this.#left.signal.aborted) return;
     this.#isResumed = true;
-    for (const url of this.#webSeeds)
-      shards.downloader.offer(new WebSeed(url, content, this.#options.maxParallel, this.#warn));
+    for (const url of this.#webSeeds) shards.downloader.offer(new WebSeed(url, content, this.#options, this.#warn));
     for (const peer of this.#peers) this.#changed(peer);
     this.#resumed.resolve(shards);
   }
@@ -437,6 +446,7 @@ export class P2PSwarm extends Emitter {
       library: this.#library,
       metadata: this.#metadata,
       offer: this.#offer,
+      prefills: this.#prefills,
       relay: this.#relay,
       exchange: this.#exchange,
       changed: (each) => this.#changed(each),
@@ -484,9 +494,12 @@ export class P2PSwarm extends Emitter {
   #generating(modelId) {
     return this.getPeers()
       .filter(({ models }) => models.some((model) => model === (modelId ?? model)))
-      .sort((a, b) => (a.latencyMs ?? Number.MAX_VALUE) - (b.latencyMs ?? Number.MAX_VALUE));
+      .sort(byLatency);
   }
 }
+
+/** @type {(a: Peer, b: Peer) => number} */
+const byLatency = (a, b) => (a.latencyMs ?? Number.MAX_VALUE) - (b.latencyMs ?? Number.MAX_VALUE);
 
 /** @param {Uint8Array | ArrayBuffer} bytes */
 const copyOf = (bytes) => new Uint8Array(bytes instanceof ArrayBuffer ? bytes.slice(0) : bytes);

@@ -25,6 +25,7 @@ export class WebSeed {
   #url;
   #content;
   #warn;
+  #fetch;
   /** @type {Run | undefined} The run that still grows. */
   #next;
   /** @type {Set<Run>} */
@@ -33,10 +34,11 @@ export class WebSeed {
   /**
    * @param {string} url
    * @param {Content} content
-   * @param {number} maxParallel
+   * @param {{maxParallel: number, fetch?: import("./index.js").Options["fetch"]}} options
    * @param {(message: string) => void} warn
    */
-  constructor(url, content, maxParallel, warn) {
+  constructor(url, content, { maxParallel, fetch = (...given) => globalThis.fetch(...given) }, warn) {
+    this.#fetch = fetch;
     this.#url = url;
     this.#content = content;
     this.#warn = warn;
@@ -118,7 +120,7 @@ export class WebSeed {
    */
   async #read(file, offset, into, signal) {
     const whole = into.length === file.size;
-    const response = await fetch(this.#content.addressOf(this.#url, file), {
+    const response = await this.#fetch(this.#content.addressOf(this.#url, file), {
       headers: whole ? {} : { Range: `bytes=${offset}-${offset + into.length - 1}` },
       cache: "no-store",
       signal,

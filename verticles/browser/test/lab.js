@@ -65,10 +65,10 @@ export async function startSite() {
 }
 
 /** It keeps its storage on disk, as a user's browser does. */
-export async function startBrowser(profile = "profile") {
+export async function startBrowser(profile = "profile", ...flags) {
   const browser = await chromium.launchPersistentContext(profile, {
     executablePath: process.env.SHOAL_CHROMIUM ?? "/usr/bin/chromium",
-    args: ["--disable-gpu", "--disable-quic"],
+    args: ["--disable-gpu", "--disable-quic", ...flags],
   });
   browser.setDefaultTimeout(PATIENCE_MS);
   return browser;

@@ -2,6 +2,7 @@
 
 import * as disk from "../peer/disk.js";
 import * as doppler from "../peer/doppler.js";
+import * as dopplerState from "../peer/doppler-state.js";
 import * as errors from "../peer/errors.js";
 import * as experts from "../peer/experts.js";
 import type * as Declared from "../peer/index.js";
@@ -12,6 +13,7 @@ import * as tracker from "../peer/tracker.js";
 export const module: Omit<typeof Declared, "Emitter"> = {
   ...disk,
   ...doppler,
+  ...dopplerState,
   ...errors,
   ...experts,
   ...options,

@@ -51,6 +51,12 @@ final class BrowserIT {
         run("page.test.js", Models.resolve(PublishedModels.SMOL).toString());
     }
 
+    @Test
+    @Tag("slow")
+    void dopplerGeneratesWithShardsAndPrefillsFromPeers() throws Exception {
+        run("doppler.test.js", Program.MODEL.toString());
+    }
+
     private static void requireCoturn() {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/turnserver")), "coturn is not installed");
     }
