@@ -70,6 +70,7 @@
     <dompurify.version>3.3.3</dompurify.version>
     <katex.version>0.18.11</katex.version>
     <highlightjs.version>11.11.1</highlightjs.version>
+    <wllama.version>3.13.0</wllama.version>
     <netty.version>4.2.20.Final</netty.version>
     <openai-java.version>4.111.0</openai-java.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>

@@ -120,6 +120,29 @@
           </execution>
         </executions>
       </plugin>
+      <!-- wllama has no WebJar. Without npm the jar lacks it, and the page cannot keep a model. -->
+      <plugin>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>wllama</id>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <phase>process-resources</phase>
+            <configuration>
+              <target>
+                <exec executable="sh" failonerror="true" osfamily="unix">
+                  <arg value="${project.basedir}/src/main/npm/wllama.sh"/>
+                  <arg value="${wllama.version}"/>
+                  <arg value="${project.build.outputDirectory}/page/lib/wllama"/>
+                  <arg value="${project.build.directory}/npm"/>
+                </exec>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 </project>

@@ -1,14 +1,15 @@
-// A member's page in Chromium, while the machine that coordinates is killed. PageIT runs this.
+// A member's page in Chromium, while the machine that coordinates is killed, and then the last one. PageIT runs this.
 
 import assert from "node:assert/strict";
+import { basename } from "node:path";
 import { after, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
+import { Device, testMishaps } from "./device.js";
+import { inspectPhone, PHONE, repository } from "./inspect.js";
 import { invitation, pageAddress, shoal } from "./swarm.js";
 
 const END_OF_TURN = 2;
-const repository = fileURLToPath(new URL("../../../../..", import.meta.url));
-const [browserPath, model] = process.argv.slice(2);
+const [browserPath, model, tiny] = process.argv.slice(2);
 const options = [
   "--port=0",
   "--listen-addr=127.0.0.1",
@@ -16,9 +17,10 @@ const options = [
   "--set=coordinator.groups=never",
 ];
 
-const owner = shoal("up", model, "--name=kitchen", ...options);
+const owner = shoal("up", model, tiny, "--name=kitchen", ...options);
 const member = shoal("join", await invitation(owner), "--name=attic", ...options);
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
+const address = await pageAddress(member);
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
 page.setDefaultTimeout(120_000);
 const steering = { temperature: 0, max_tokens: 100, logit_bias: { [END_OF_TURN]: -100 } };
@@ -48,10 +50,58 @@ async function story(meanwhile) {
 }
 
 test("an answer goes on through the coordinator's death", async () => {
-  await page.goto(await pageAddress(member));
+  await page.goto(address);
+  await page.getByLabel("Model", { exact: true }).selectOption(basename(model));
   await page.locator(".machine", { hasText: /attic.*layers \d/ }).waitFor();
   await page.locator(".machine", { hasText: /attic.*[\d.]+ [kMG]i?B of / }).waitFor();
   const undisturbed = await story(() => {});
   assert.deepEqual(await story(() => owner.kill("SIGKILL")), undisturbed);
   await page.locator("#summary", { hasText: "attic coordinates" }).waitFor();
+});
+
+testMishaps(browser, address, basename(tiny));
+
+test("a phone gets the model from another tab, goes on alone in mid-answer, and opens without a network", async () => {
+  const laptop = await Device.open(browser, address);
+  await laptop.keep(basename(model));
+  const phone = await Device.open(browser, address, PHONE);
+  // The machine must not give everything before the tabs have met.
+  await phone.page.evaluate(() => {
+    const send = fetch;
+    const bar = /** @type {HTMLProgressElement} */ (document.querySelector("#keep-progress"));
+    const begun = new Promise((resolve) =>
+      new MutationObserver(() => bar.value && resolve(0)).observe(bar, { attributes: true }),
+    );
+    window.fetch = (address, options) =>
+      (String(address).endsWith("/file") ? begun : Promise.resolve()).then(() => send(address, options));
+  });
+  await phone.press("Menu");
+  await phone.keep(basename(model));
+  await phone.says(/\d+ MB of it came from other tabs.* no WebGPU for it, so the processor computes/);
+  await inspectPhone(phone.page, "keep");
+  await laptop.close();
+
+  await phone.press("Chat");
+  await phone.page.getByLabel("Model", { exact: true }).selectOption(basename(model));
+  await phone.context.route("**/completions", (route) =>
+    route.continue({ postData: { ...route.request().postDataJSON(), ...steering } }),
+  );
+  const reply = await phone.send("Tell a long story.");
+  await reply.locator(".answer", { hasText: /^.{20}/s }).waitFor();
+  member.kill("SIGKILL");
+  await reply.getByText(/This device went on with .*Its bits differ from the swarm's. Loading/).waitFor();
+  const begun = (await reply.locator(".answer").innerText()).trim();
+  await reply.locator(".answer", { hasText: new RegExp(`^.{${begun.length + 40}}`, "s") }).waitFor();
+  await phone.press("Stop");
+  const story = await reply.locator(".answer").innerText();
+  assert.ok(story.startsWith(begun) && !story.slice(1).includes(begun), story);
+
+  await phone.loseNetwork();
+  await phone.page.getByText(/No machine can be reached. This device answers with/).waitFor();
+  assert.equal(await reply.locator(".answer").innerText(), story);
+  await phone.press("Menu");
+  await phone.press("New chat");
+  assert.match(await phone.ask("What is the capital of France?"), /Paris.*This device answers with/s);
+  await inspectPhone(phone.page, "offline");
+  await phone.close();
 });

@@ -44,6 +44,17 @@ declare namespace hljs {
   function highlight(code: string, options: { language: string }): { value: string };
 }
 
+/** wllama is a module, and no global. */
+declare class Wllama {
+  constructor(paths: { default: string }, config: { suppressNativeLog: boolean; logger: object });
+  setCompat(compat: { wasm: string; worker: { code: string } } | null, mode: "firefox_safari"): void;
+  loadModel(files: Blob[], options: Record<string, number | undefined>): Promise<void>;
+  getLoadedContextInfo(): { n_vocab: number };
+  createChatCompletion(body: object): Promise<AsyncIterable<import("./reply.js").Chunk>>;
+  createCompletion(body: object): Promise<AsyncIterable<import("./reply.js").Chunk>>;
+  exit(): Promise<void>;
+}
+
 // What the service worker uses of its scope. TypeScript's own types for workers cannot be mixed with those for pages.
 
 type PageFetch = {
@@ -55,11 +66,17 @@ type PageFetch = {
 
 interface PageWorker {
   registration: { scope: string };
+  clients: { claim(): Promise<void> };
   skipWaiting(): void;
   addEventListener(type: "install", listener: () => void): void;
   addEventListener(type: "fetch", listener: (event: PageFetch) => void): void;
   addEventListener(
     type: "message",
-    listener: (event: { data: string[]; source: { id: string }; waitUntil(work: Promise<void>): void }) => void,
+    listener: (event: {
+      data: string[] | "use";
+      source: { id: string };
+      ports: MessagePort[];
+      waitUntil(work: Promise<void>): void;
+    }) => void,
   ): void;
 }

@@ -29,6 +29,12 @@ export const reasonOf = (failure) =>
 /** @type {Set<string>} */
 const unknownRoutes = new Set();
 
+/** The headers that tell the present machine who asks. */
+export const credentials = (bearer = key) => ({
+  ...(bearer && { Authorization: `Bearer ${bearer}` }),
+  ...(proof && isHome() && { "X-Shoal-Local": proof }),
+});
+
 /**
  * @param {string} path
  * @param {string} bearer a key, or nothing
@@ -39,11 +45,7 @@ const unknownRoutes = new Set();
 export async function request(path, bearer, signal, body, method = body ? "POST" : "GET") {
   const response = await fetch(base + path, {
     method,
-    headers: {
-      "Content-Type": "application/json",
-      ...(bearer && { Authorization: `Bearer ${bearer}` }),
-      ...(proof && isHome() && { "X-Shoal-Local": proof }),
-    },
+    headers: { "Content-Type": "application/json", ...credentials(bearer) },
     body: JSON.stringify(body),
     signal: AbortSignal.any(signal ? [signal, line.signal] : [line.signal]),
   });
@@ -77,6 +79,19 @@ export async function ask(path, signal, body, method) {
 }
 
 /**
+ * @template T
+ * @param {Promise<T>} promise
+ * @param {AbortSignal} signal
+ * @returns {Promise<T>}
+ */
+const unlessAborted = (promise, signal) =>
+  new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    signal.addEventListener("abort", () => reject(signal.reason));
+    promise.then(resolve, reject);
+  });
+
+/**
  * Repeats work whose connection breaks, at whichever machine answers, and waits for as long as none does.
  * @template T
  * @param {AbortSignal} signal
@@ -97,8 +112,7 @@ export const insist = (signal, attempt) =>
         if (signal.aborted || (isRefused && failure.code !== "service_unavailable")) throw failure;
         // A machine that is shutting down refuses first, and its successor may need a moment.
         if (isRefused || retries) await pause(2000);
-        await check();
-        signal.throwIfAborted();
+        await unlessAborted(check(), signal);
         retries = absences > before ? 0 : retries + 1;
         if (retries > MOST_RETRIES || (isRefused && absences === atFirst)) throw failure;
       }

@@ -62,6 +62,8 @@ export class Chat {
       ({ key }) => key === "Escape" && !document.querySelector("dialog[open]") && this.stop(),
     );
     addEventListener("pagehide", () => this.stop());
+    // The system may discard a frozen tab without another word.
+    document.addEventListener("freeze", () => this.#running && conversations.keep(this.conversation));
     conversations.onChange((id) => id === this.conversation.id && this.reread());
   }
 
@@ -255,6 +257,7 @@ export class Chat {
  * @param {Settings["model"]} [model]
  */
 function whyWaiting(reply, since, model) {
+  if (reply.note) return `${reply.note} ${awaited.has(reply) ? `${awaited.get(reply)} …${waited(since)}` : ""}`;
   if (isLost) return `${others().length ? "Looking for another machine" : "Waiting for Shoal"} …${waited(since)}`;
   const hasBegun = reply.content || reply.thought;
   const told = (hasBegun ? undefined : model?.reason) || awaited.get(reply);

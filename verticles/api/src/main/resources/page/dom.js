@@ -34,6 +34,22 @@ export function button(label, action, attributes = {}) {
   return made;
 }
 
+/**
+ * Shows a button for each of these names. A button that is replaced would lose the focus, so its text changes instead.
+ * @template {string} Name
+ * @param {HTMLElement} row
+ * @param {Record<Name, () => unknown>} actions
+ * @param {(NoInfer<Name> | false)[]} names
+ */
+export function showActions(row, actions, names) {
+  const shown = names.filter((name) => name !== false);
+  for (const [i, name] of shown.entries()) {
+    const button = row.children[i] ?? row.appendChild(element("button", { type: "button" }));
+    if (button.textContent !== name) Object.assign(button, { textContent: name, onclick: () => actions[name]() });
+  }
+  while (row.children.length > shown.length) row.lastChild?.remove();
+}
+
 /** @param {string | (() => string)} text */
 export function copyButton(text, label = "Copy") {
   const made = button(label, () => {

@@ -3,9 +3,12 @@
 import { announceTo } from "./announce.js";
 import { Chat } from "./chat.js";
 import * as conversations from "./conversations.js";
+import { copy, copyNews, keptModel } from "./copy.js";
 import { button, byId, element, update } from "./dom.js";
 import { follow } from "./feed.js";
+import { keepEngine } from "./fetching.js";
 import { sentence } from "./format.js";
+import { followKeeping, showKeeping } from "./keep.js";
 import { Library } from "./library.js";
 import { followMembers } from "./members.js";
 import { Menu } from "./menu.js";
@@ -13,10 +16,11 @@ import { chosenModel, followModels, NOT_LOADED, store } from "./models.js";
 import { followPeople } from "./people.js";
 import { askForKey, followPerson, keyProblem } from "./person.js";
 import { currentSettings, restoreSettings } from "./settings.js";
+import { keepShell } from "./shell.js";
 import { load, save } from "./storage.js";
 import { showNoPipeline, showSwarm } from "./swarm.js";
 import { offerModel } from "./tab.js";
-import { others } from "./way.js";
+import { isAlone, others } from "./way.js";
 
 const UNREACHABLE = {
   message: "Shoal does not answer",
@@ -73,10 +77,19 @@ function showFeed(swarm) {
   fileInFeed = swarm?.model;
   if (rests || !swarm?.problem) untroubledAt = Date.now();
   const isLoading = store && model?.state !== "loaded" && Date.now() - untroubledAt < LOADING_MILLIS;
-  showProblem(swarm ? (rests || isLoading ? null : swarm.problem) : others().length ? SEARCHING : UNREACHABLE);
+  showProblem(swarm ? (rests || isLoading ? null : swarm.problem) : absence());
   if (rests) showNoPipeline(model);
   else showSwarm(swarm);
   announceTo(model && !rests && swarm?.stages.some(({ experts }) => experts) ? model.id : "");
+}
+
+/** What to say while the machine does not answer. */
+function absence() {
+  const kept = isAlone && keptModel();
+  if (kept)
+    return { message: "No machine can be reached", remedy: `This device answers with ${kept.id} until one is back.` };
+  if (isAlone && copy?.trouble) return { message: UNREACHABLE.message, remedy: copy.trouble };
+  return others().length ? SEARCHING : UNREACHABLE;
 }
 
 /** @param {import("./feed.js").Problem | null} ofSwarm a refused key comes first, since it hides the swarm */
@@ -87,19 +100,15 @@ function showProblem(ofSwarm) {
   update(byId("problem", HTMLElement), ofKey ? [...shown, button("Enter a link or key", () => askForKey())] : shown);
 }
 
-/** Lets the page open while its machine is off. Browsers allow that only by HTTPS and on localhost. */
-async function keepShell() {
-  if (!navigator.serviceWorker) return;
-  await navigator.serviceWorker.register("page/worker.js", { scope: "./" }).catch(console.warn);
-  const files = performance.getEntriesByType("resource").map(({ name }) => name);
-  (await navigator.serviceWorker.ready).active?.postMessage(files);
-}
+/** Lets the page open while its machine is off, and a kept model answer. */
+const keepFiles = () => navigator.serviceWorker && (copy ? keepEngine() : keepShell()).catch(console.warn);
 
 function showChosenModel() {
   const model = chosenModel();
   chat.showModel();
   library.show();
   offerModel(model);
+  showKeeping();
   // A feed stays with the coordinator that it began with, so it misses one that has started since.
   const isStale = store && model && model.state !== NOT_LOADED && fileInFeed !== undefined && fileInFeed !== model.file;
   if ((model?.id ?? "") === followed && !isStale) return;
@@ -109,6 +118,8 @@ function showChosenModel() {
 }
 
 restoreSettings();
+followKeeping();
+copyNews.addEventListener("change", () => isAlone && showProblem(absence()));
 followMembers();
 followPeople();
 followPerson(() => {
@@ -125,5 +136,5 @@ conversations.loaded.then(() => {
   if (!chat.conversation.messages.length) chat.open(conversations.find(wanted) ?? chat.conversation);
   menu.show();
 });
-if (document.readyState === "complete") keepShell();
-else addEventListener("load", keepShell);
+if (document.readyState === "complete") keepFiles();
+else addEventListener("load", keepFiles);

@@ -1,19 +1,21 @@
 // The swarm's models, and the picker that chooses one.
 
 import { lookUp, reasonOf, repeat } from "./api.js";
+import { copyNews, keptModel } from "./copy.js";
 import { byId, element, update } from "./dom.js";
 import { refusal } from "./key.js";
 import { me } from "./person.js";
 import { chats } from "./reply.js";
 import { load, save } from "./storage.js";
+import { isAlone, wayNews } from "./way.js";
 
 /**
- * @typedef {{size: number, quantization: string}} Meta
+ * @typedef {{size: number, quantization: string, digest: string}} Meta
  * @typedef {{id: string, ready: boolean, capabilities: string[], context_length?: number, meta?: Meta}} Card
  * @typedef {{name: string, state: string, reason?: string, requests: number}} Load
  * @typedef {Card & {file: string, state: string, reason?: string, requests?: number, takesRequests: boolean}} Model
  * @typedef {{machine: string, online: boolean, bytes: number, source_bytes: number, linked_bytes: number}} Disk
- * @typedef {{name: string, file: string, source: string, size: number, state: string, reason?: string, completed: number, total: number, missing: string[], disks: Disk[]}} Stored
+ * @typedef {{name: string, file: string, source: string, size: number, state: string, reason?: string, completed: number, total: number, missing: string[], has_adapter: boolean, disks: Disk[]}} Stored
  * @typedef {{may_change: boolean, models: Stored[]}} Store
  */
 
@@ -34,10 +36,17 @@ let unlisted = "Asking the swarm for its models …";
 export const mayChange = () => Boolean(store?.may_change && me?.may_manage);
 
 /** @param {Model} model */
-const writes = ({ capabilities }) => !capabilities.length || capabilities.includes("completion");
+export const writes = ({ capabilities }) => !capabilities.length || capabilities.includes("completion");
 
+/** While no machine can be reached, only the kept model answers. */
+function choices() {
+  const kept = isAlone && keptModel();
+  return kept ? [{ ...kept, ready: true, state: "on this device" }] : models.filter(writes);
+}
+
+/** @returns {Model | undefined} */
 export function chosenModel() {
-  const writers = models.filter(writes);
+  const writers = choices();
   return (
     writers.find(({ id }) => id === wanted) ??
     writers.find(({ file }) => file === wanted) ??
@@ -57,11 +66,16 @@ export function followModels(onChange) {
     show();
     onChange();
   });
+  for (const news of [wayNews, copyNews])
+    news.addEventListener("change", () => {
+      show();
+      onChange();
+    });
   show();
   return repeat(REFRESH_MILLIS, async () => {
     unlisted = await refresh().then(() => "", reasonOf);
     // The choice must not change under the user when another model is loaded.
-    wanted = chosenModel()?.id ?? wanted;
+    if (!isAlone) wanted = chosenModel()?.id ?? wanted;
     show();
     onChange();
   });
@@ -93,8 +107,7 @@ async function refresh() {
 
 function show() {
   const chosen = chosenModel();
-  const names = models
-    .filter(writes)
+  const names = choices()
     .map(({ id }) => id)
     .sort((a, b) => a.localeCompare(b));
   update(

@@ -2,11 +2,13 @@
 
 import { events, insist, Refusal } from "./api.js";
 import { fullText } from "./conversations.js";
+import { copy, keptModel } from "./copy.js";
 import { counted, dotted, percent, rounded, sentence } from "./format.js";
 import { namesOf, SHORTEN } from "./gauge.js";
+import { DeviceTrouble, generateHere } from "./local.js";
 import { keyProblem } from "./person.js";
 import { generateByPeers } from "./tab.js";
-import { base } from "./way.js";
+import { base, isAlone, wayNews } from "./way.js";
 
 /**
  * @import { Message } from "./conversations.js"
@@ -44,10 +46,15 @@ export const sees = (model) => Boolean(model?.capabilities.includes("vision"));
 export async function write(history, reply, settings, signal, onGrowth) {
   try {
     await byPeers(history, reply, settings, signal, onGrowth);
-    if (!reply.complete) await byHttp(history, reply, settings, signal, onGrowth);
+    if (reply.complete) return;
+    const isAnswered = await unlessDeviceTakesOver(signal, (either) =>
+      byHttp(history, reply, settings, either, onGrowth),
+    );
+    if (!isAnswered) await onDevice(history, reply, settings, signal, onGrowth);
   } catch (failure) {
     if (signal.aborted) return;
-    reply.error = failure instanceof Refusal ? explain(failure, history[history.length - 1]) : BROKEN;
+    const otherwise = failure instanceof DeviceTrouble ? failure.message : BROKEN;
+    reply.error = failure instanceof Refusal ? explain(failure, history[history.length - 1]) : otherwise;
     // There is no room to go on.
     if (failure instanceof Refusal && failure.code === "context_length_exceeded") reply.complete = true;
   } finally {
@@ -177,6 +184,72 @@ async function byHttp(history, reply, settings, signal, onGrowth) {
   while (!(await insist(signal, async (...given) => reply.complete || attempt(...given)))) {
     start = { ...reply };
     isReworded = true;
+  }
+}
+
+/**
+ * Ends the work once no machine can be reached, if this device keeps a model.
+ * @param {AbortSignal} signal
+ * @param {(signal: AbortSignal) => Promise<void>} work
+ * @returns {Promise<boolean>} whether the work is done
+ */
+async function unlessDeviceTakesOver(signal, work) {
+  const takeover = new AbortController();
+  const look = () => isAlone && keptModel() && takeover.abort();
+  wayNews.addEventListener("change", look);
+  look();
+  try {
+    takeover.signal.throwIfAborted();
+    await work(AbortSignal.any([signal, takeover.signal]));
+    return true;
+  } catch (failure) {
+    if (signal.aborted || !takeover.signal.aborted) throw failure;
+    return false;
+  } finally {
+    wayNews.removeEventListener("change", look);
+  }
+}
+
+/**
+ * Goes on from the shown text with the kept model, and finishes the answer even if a machine returns.
+ * @type {typeof write}
+ */
+async function onDevice(history, reply, { system, temperature }, signal, onGrowth) {
+  const model = /** @type {Model} */ (keptModel());
+  const begun = reply.content;
+  const who = `${begun ? "This device went on" : "This device answers"} with ${model.id}. Its bits differ from the swarm's.`;
+  /** @param {string} what */
+  const awaits = (what) => {
+    awaited.set(reply, what);
+    onGrowth();
+  };
+  reply.note = who;
+  awaits("Loading the model");
+  // Another model cannot go on with half a thought.
+  if (!begun) reply.thought = undefined;
+  const start = { ...reply, thought: undefined };
+  const body = {
+    ...promptFields(history, start, { model, system: system || (copy?.system ?? "") }),
+    ...(begun && { add_generation_prompt: false, chat_template_kwargs: { enable_thinking: false } }),
+    temperature,
+  };
+  const noteFreeze = () => Object.assign(reply, { note: `${who} The system paused this tab meanwhile.` });
+  document.addEventListener("resume", noteFreeze);
+  try {
+    for await (const { choices } of generateHere(body, signal, () => awaits("Reading the conversation"))) {
+      if (signal.aborted) return;
+      const [{ delta, text, finish_reason } = {}] = choices;
+      reply.content += delta?.content ?? text ?? "";
+      if (delta?.reasoning_content) reply.thought = (reply.thought ?? "") + delta.reasoning_content;
+      if (finish_reason) reply.complete = finish_reason === "stop";
+      awaited.delete(reply);
+      onGrowth();
+    }
+  } catch (failure) {
+    if (reply.content === begun) reply.note = undefined;
+    throw failure;
+  } finally {
+    document.removeEventListener("resume", noteFreeze);
   }
 }
 

@@ -1,8 +1,10 @@
 // This tab as a peer of the model's swarm. The module shoal-peer is loaded when the user joins.
 
 import { ask } from "./api.js";
-import { byId, element, update } from "./dom.js";
+import { keptHash } from "./copy.js";
+import { byId, element, showActions, update } from "./dom.js";
 import { bytes } from "./format.js";
+import { iceOptions } from "./ice.js";
 import { load, save } from "./storage.js";
 import { TabView } from "./tabview.js";
 
@@ -10,16 +12,7 @@ import { TabView } from "./tabview.js";
  * @import { Model } from "./models.js"
  * @import { GenerationRequest, P2PSwarm, Token } from "./peer/index.js"
  *
- * @typedef {object} Invitation What /v1/shoal/peer answers.
- * @property {?string} problem
- * @property {string} magnet
- * @property {string[]} trackers
- * @property {string[]} web_seeds
- * @property {RTCIceServer[]} ice_servers
- * @property {number} ice_seconds
- * @property {RTCIceTransportPolicy} ice_transport_policy
- * @property {number} relay_bytes
- * @property {number} relay_bytes_per_peer
+ * @typedef {import("./ice.js").Ice & {problem: ?string, magnet: string, trackers: string[], web_seeds: string[]}} Invitation
  */
 
 const DRAW_MILLIS = 250;
@@ -46,10 +39,6 @@ let askedAt = 0;
 let rejoins = load("peer", "sessionStorage");
 
 const ACTIONS = { "Join as a peer": join, Pause: pause, Resume: fetchAll, Leave: leave, "Delete the copy": deleteCopy };
-
-actions.addEventListener("click", ({ target }) => {
-  if (target instanceof HTMLButtonElement) ACTIONS[/** @type {keyof typeof ACTIONS} */ (target.value)]();
-});
 
 /** @param {Model | undefined} model the one that the user has chosen */
 export async function offerModel(model) {
@@ -87,13 +76,7 @@ function show() {
   const names = stats
     ? [!(stats.size && stats.bytes === stats.size) && (joined?.fetching ? "Pause" : "Resume"), "Leave"]
     : [canJoin && "Join as a peer", load("copy") !== null && "Delete the copy"];
-  // A button that is replaced would lose the focus, so its text changes instead.
-  const shown = names.filter((name) => name !== false);
-  for (const [i, name] of shown.entries()) {
-    const button = actions.children[i] ?? actions.appendChild(element("button", { type: "button" }));
-    if (button.textContent !== name) Object.assign(button, { value: name, textContent: name });
-  }
-  actions.children[shown.length]?.remove();
+  showActions(actions, ACTIONS, names);
 }
 
 /** @param {unknown} trouble a sentence, an error, or nothing */
@@ -119,24 +102,6 @@ async function invitationTo(model) {
   return invitation;
 }
 
-/**
- * TURN credentials are renewed halfway through their life. The old ones serve while the coordinator is away.
- * @param {string} model
- * @param {Invitation} first
- */
-function iceServers(model, first) {
-  let latest = Promise.resolve(first);
-  let askedAt = Date.now();
-  return async () => {
-    if (first.ice_servers.length && Date.now() - askedAt > 500 * first.ice_seconds) {
-      const older = latest;
-      askedAt = Date.now();
-      latest = invitationTo(model).catch(() => older);
-    }
-    return (await latest).ice_servers;
-  };
-}
-
 async function join() {
   const model = chosen?.file;
   if (!model || joined || isJoining) return;
@@ -148,10 +113,7 @@ async function join() {
     const swarm = new P2PSwarm(invitation.magnet, {
       trackers: invitation.trackers,
       webSeeds: invitation.web_seeds,
-      iceServers: iceServers(model, invitation),
-      iceTransportPolicy: invitation.ice_transport_policy,
-      relayBytes: invitation.relay_bytes,
-      relayBytesPerPeer: invitation.relay_bytes_per_peer,
+      ...iceOptions(invitation, () => invitationTo(model)),
       remoteGeneration: true, // The checkbox decides whether it is used.
     });
     const view = new TabView(swarm, model);
@@ -205,7 +167,7 @@ async function leave() {
 }
 
 async function deleteCopy() {
-  await (await import("./peer/index.js")).clearStorage().catch(note);
+  await (await import("./peer/index.js")).clearStorage({ except: keptHash() }).catch(note);
   save("copy", null);
   show();
 }

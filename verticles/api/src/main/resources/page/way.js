@@ -6,16 +6,20 @@ import { load, save } from "./storage.js";
 /** The feed beats every second, also during a long prompt or a load. */
 const QUIET_MILLIS = 3000;
 const PROBE_MILLIS = 4000;
+/** A phone that wakes up needs a moment for its Wi-Fi. */
+const ALONE_MILLIS = 2000;
 const HOME = new URL(".", location.href).href;
 
 export let base = HOME;
-/** Whether no machine answers at present. */
+/** Whether the machine does not answer, and no other has been found yet. */
 export let isLost = false;
+/** Whether all other machines have been tried in vain too. */
+export let isAlone = false;
 /** Counts the times that the machine was found gone. */
 export let absences = 0;
 /** Is aborted when the page turns to another machine. After a power cut nothing else would end the old requests. */
 export let line = new AbortController();
-/** Fires "change" when `isLost` changes. */
+/** Fires "change" when `isLost` or `isAlone` changes. */
 export const wayNews = new EventTarget();
 
 let origins = (load("origins")?.match(/https?:[^"]+/g) ?? []).map(String);
@@ -78,10 +82,12 @@ async function search() {
   if (found || heardAt > began) return;
   absences++;
   setLost(true);
+  const lostAt = performance.now();
   while (!found) {
     const round = performance.now();
     found = await Promise.any([...new Set([base, HOME, ...others()])].map(probe)).catch(() => "");
     if (heardAt > round) found = base;
+    if (!found && !isAlone && performance.now() - lostAt > ALONE_MILLIS) setLost(true, true);
     if (!found) await pause(1000);
   }
   if (found !== base) {
@@ -93,8 +99,9 @@ async function search() {
 }
 
 /** @param {boolean} lost */
-function setLost(lost) {
+function setLost(lost, alone = false) {
   isLost = lost;
+  isAlone = alone;
   wayNews.dispatchEvent(new Event("change"));
 }
 

@@ -12,12 +12,25 @@ const opened = new Set();
 
 worker.addEventListener("install", () => worker.skipWaiting());
 
-// A page that came from its machine names its files. They are replaced all together, or not at all.
 worker.addEventListener("message", (event) => {
-  if (opened.has(event.source.id)) return;
-  const files = new Set([scope, ...event.data.filter(isFile)]);
-  event.waitUntil(caches.open(SHELL).then((cache) => cache.addAll([...files])));
+  const { data, source, ports } = event;
+  const done = data === "use" ? Promise.resolve(void opened.add(source.id)) : keep(data, opened.has(source.id));
+  const reply = done.catch(({ name, message }) => ({ name, message }));
+  event.waitUntil(reply.then((failure) => ports[0]?.postMessage(failure)));
 });
+
+/**
+ * A page that came from its machine names its files. They are replaced all together, or not at all. An older page only adds to them.
+ * @param {string[]} named
+ * @param {boolean} isOlder
+ */
+async function keep(named, isOlder) {
+  const cache = await caches.open(SHELL);
+  const there = isOlder ? (await cache.keys()).map(({ url }) => url) : [];
+  await cache.addAll([...new Set([scope, ...named.filter(isFile)])].filter((url) => !there.includes(url)));
+  // A model may have to load during the very first visit, when the page is not this worker's yet.
+  if (named.some((url) => url.endsWith(".wasm"))) await worker.clients.claim();
+}
 
 worker.addEventListener("fetch", (event) => {
   const { request } = event;
@@ -27,7 +40,7 @@ worker.addEventListener("fetch", (event) => {
 });
 
 /** @param {string} url */
-const isFile = (url) => url.startsWith(`${scope}page/`) && !url.startsWith(`${scope}page/peer/`);
+const isFile = (url) => url.startsWith(`${scope}page/`);
 
 /** @param {PageFetch} event */
 async function page({ request, resultingClientId }) {

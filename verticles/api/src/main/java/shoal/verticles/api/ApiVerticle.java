@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.models.ModelList;
 import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.entrance.Entrance;
@@ -34,6 +35,7 @@ import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.ModelRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
 import shoal.verticles.api.openai.OpenAiRoutes;
+import shoal.verticles.api.page.CopyRoutes;
 import shoal.verticles.api.page.MemberRoutes;
 import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.api.page.PeerRoute;
@@ -51,6 +53,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.store.ShardStore;
 import shoal.verticles.trace.Tracer;
 
 /** The HTTP server of a coordinator or of a machine: it mounts each vendor's routes behind the access checks. */
@@ -70,6 +73,8 @@ public final class ApiVerticle extends VerticleBase {
     private List<Route> mounted = List.of();
     private boolean isMachine;
     private @Nullable PeopleBook people;
+    private @Nullable ShardStore store;
+    private Supplier<ModelList> listed = () -> new ModelList(List.of());
 
     private Runnable stopListening = () -> {};
     private int port;
@@ -119,6 +124,13 @@ public final class ApiVerticle extends VerticleBase {
     /** Call it before the verticle is deployed. @param given null in a role's process */
     public ApiVerticle serving(@Nullable PeopleBook given) {
         people = given;
+        return this;
+    }
+
+    /** Pages may copy the listed models from this store. Call it before the verticle is deployed. */
+    public ApiVerticle copyingFrom(ShardStore given, Supplier<ModelList> models) {
+        listed = models;
+        store = given;
         return this;
     }
 
@@ -219,6 +231,7 @@ public final class ApiVerticle extends VerticleBase {
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
         peerRoute.mount(router, pictures);
+        new CopyRoutes(bus, store, listed, pictures, profile).mount(router, peerRoute, bodies);
         new MemberRoutes(bus, bodies, rights, profile, isMachine).mount(router);
         mounted = router.getRoutes().subList(guards, router.getRoutes().size());
         mounted.stream()

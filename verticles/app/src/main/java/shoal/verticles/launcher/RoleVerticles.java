@@ -14,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.models.ModelList;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.api.entrance.Entrance;
@@ -167,6 +168,11 @@ record RoleVerticles(
                 ? null
                 : new ApiVerticle(quic, bus, profile, apiKey())
                         .withRoster(parts.isMachine())
+                        .copyingFrom(
+                                files,
+                                () -> parts instanceof Parts.OfMachine(SwarmBook book)
+                                        ? book.models().list()
+                                        : new ModelList(List.of()))
                         .serving(parts instanceof Parts.OfMachine(SwarmBook book) ? book.people() : null)
                         .inMachine(
                                 tracker == null ? null : tracker.addresses().getFirst(),

@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Stream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -45,8 +46,10 @@ final class PageIT {
 
     @Test
     @Tag("slow")
-    void anAnswerGoesOnThroughTheCoordinatorsDeath(@TempDir Path directory) throws Exception {
-        run(NODE, "failover.test.js", directory, smol());
+    void anAnswerGoesOnAtAnotherMachineAndThenOnTheDevice(@TempDir Path directory) throws Exception {
+        String small = PublishedModels.SMOL + ":Q8_0";
+        PublishedModels.require(small);
+        run(BrowserPrograms.offline("node"), "failover.test.js", directory, Models.resolve(small), Program.MODEL);
     }
 
     @Test
@@ -75,13 +78,13 @@ final class PageIT {
         return Models.resolve(PublishedModels.SMOL);
     }
 
-    private static void run(List<String> node, String script, Path directory, Path input) throws Exception {
+    private static void run(List<String> node, String script, Path directory, Path... inputs) throws Exception {
         Path chromium = BrowserPrograms.chromium();
         Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
         var command = new ArrayList<>(node);
-        command.addAll(List.of(
-                "--test-reporter=tap", sources.resolve(script).toString(), chromium.toString(), input.toString()));
+        command.addAll(List.of("--test-reporter=tap", sources.resolve(script).toString(), chromium.toString()));
+        Stream.of(inputs).map(Path::toString).forEach(command::add);
         String report = ClientPrograms.run(
                 directory,
                 directory,

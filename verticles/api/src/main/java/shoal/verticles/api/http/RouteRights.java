@@ -42,6 +42,8 @@ public final class RouteRights {
             GET /v1/shoal/models, GET /v1/shoal/catalogue, GET /v1/shoal/nodes, GET /v1/shoal/loads, GET /v1/shoal/plan,
             POST /v1/shoal/documents,
             POST /v1/shoal/proof, GET /v1/shoal/evidence/:node, GET /v1/shoal/events, GET /v1/shoal/peer,
+            GET /v1/shoal/copies/:digest, GET /v1/shoal/copies/:digest/torrent, GET /v1/shoal/copies/:digest/file,
+            GET /v1/shoal/copies/:digest/tabs, POST /v1/shoal/copies/:digest/tabs,
             GET /v1/shoal/members, GET /v1/shoal/me, GET /v1/shoal/origins""",
             Caller.MANAGER,
             "POST /api/pull, POST /api/create, POST /api/copy, DELETE /api/delete",

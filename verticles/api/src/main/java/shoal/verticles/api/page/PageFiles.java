@@ -16,17 +16,27 @@ import shoal.verticles.api.http.ApiException;
 /** Serves the page's files from the jar. They hold no data, so they need no key. */
 public final class PageFiles {
     private static final Map<String, String> TYPES = Map.of(
-            "html", "text/html; charset=utf-8",
-            "css", "text/css; charset=utf-8",
-            "js", "text/javascript; charset=utf-8",
-            "json", "application/manifest+json",
-            "svg", "image/svg+xml; charset=utf-8",
-            "png", "image/png",
-            "woff2", "font/woff2");
+            "html",
+            "text/html; charset=utf-8",
+            "css",
+            "text/css; charset=utf-8",
+            "js",
+            "text/javascript; charset=utf-8",
+            "json",
+            "application/manifest+json",
+            "svg",
+            "image/svg+xml; charset=utf-8",
+            "png",
+            "image/png",
+            "wasm",
+            "application/wasm",
+            "woff2",
+            "font/woff2");
 
     /** Even if a model's text became HTML, it could neither run nor send anything elsewhere. */
     private static final String POLICY =
-            "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+            "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self' blob:; " // for wllama
+                    + "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
     private final Supplier<List<String>> sources;
 
@@ -35,12 +45,17 @@ public final class PageFiles {
         this.sources = sources;
     }
 
+    /** A build takes it from npm, where that is installed. */
+    static boolean hasWllama() {
+        return PageFiles.class.getResource("/page/lib/wllama/wllama.wasm") != null;
+    }
+
     public void mount(Router router) {
         router.get("/").method(HttpMethod.HEAD).handler(request -> send(request, "index.html"));
         router.get("/join").handler(request -> send(request, "join.html"));
         router.getWithRegex("/page/(?<name>[a-z\\d-]+\\.(?:css|js|json|svg|png))")
                 .handler(request -> send(request, request.pathParam("name")));
-        router.getWithRegex("/page/(?<name>lib/[\\w/-]+(?:\\.min|\\.umd)?\\.(?:css|js|woff2))")
+        router.getWithRegex("/page/(?<name>lib/[\\w/-]+(?:\\.min|\\.umd)?\\.(?:css|js|wasm|woff2))")
                 .handler(request -> send(request, request.pathParam("name")));
         router.getWithRegex("/page/(?<name>peer/[a-z-]+\\.js)").handler(request -> {
             request.response().putHeader("Access-Control-Allow-Origin", "*"); // Any page may import the module.
@@ -59,9 +74,14 @@ public final class PageFiles {
         HttpServerResponse response = request.response()
                 .putHeader("Content-Type", TYPES.get(name.substring(name.lastIndexOf('.') + 1)))
                 .putHeader(
-                        "Content-Security-Policy", POLICY + "; connect-src 'self' " + String.join(" ", sources.get()))
+                        "Content-Security-Policy",
+                        POLICY + "; connect-src 'self' blob: " + String.join(" ", sources.get()))
                 .putHeader("X-Content-Type-Options", "nosniff")
                 .putHeader("Cache-Control", "no-cache");
+        if (name.equals("index.html") || name.endsWith(".js")) { // Only an isolated page gets threads for WebAssembly.
+            response.putHeader("Cross-Origin-Opener-Policy", "same-origin")
+                    .putHeader("Cross-Origin-Embedder-Policy", "require-corp");
+        }
         if (name.equals("worker.js")) {
             response.putHeader("Service-Worker-Allowed", "../");
         }

@@ -155,6 +155,11 @@ public final class PeerRoute {
         json.put("magnet", bare.toMagnet());
         addAll(json.putArray("trackers"), trackers(page.isSSL()), host);
         addAll(json.putArray("web_seeds"), webSeeds, host);
+        withIce(json);
+    }
+
+    /** Adds what a tab needs to connect to others. */
+    ObjectNode withIce(ObjectNode json) {
         ArrayNode ice = json.putArray("ice_servers");
         for (IceServers.Server server : servers.issue("tab", Instant.now())) {
             ObjectNode entry = ice.addObject().put("urls", server.url());
@@ -162,7 +167,7 @@ public final class PeerRoute {
                 entry.put("username", server.username()).put("credential", server.credential());
             }
         }
-        json.put("ice_seconds", settings.turnSeconds())
+        return json.put("ice_seconds", settings.turnSeconds())
                 .put("ice_transport_policy", settings.isRelayOnly() ? "relay" : "all")
                 .put("relay_bytes", settings.relayBytes())
                 .put("relay_bytes_per_peer", settings.relayBytesPerPeer());

@@ -1,0 +1,210 @@
+package shoal.verticles.api.page;
+
+import io.vertx.core.Future;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ByteRange;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.Pieces;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.models.ModelList;
+import shoal.codec.people.Person;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Urgency;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Keys;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.Pictures;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.sending.FileResponses;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * Lets a page copy a small model to its device. This machine is the page's web seed, and first fetches from the other machines what it
+ * lacks itself. Every request shows a key like any other, so a copy needs no tracker and no port of its own.
+ */
+public final class CopyRoutes {
+    /** The largest file that wllama loads. */
+    static final long MAX_BYTES = 2_000_000_000L;
+
+    private static final String PATH = "/v1/shoal/copies/:digest";
+
+    private final CommandBus bus;
+    private final @Nullable ShardStore store;
+    private final Supplier<ModelList> models;
+    private final Pictures pictures;
+    private final FileResponses responses;
+    private final boolean hasWebRtc;
+
+    /** @param store null where the list of models is always empty */
+    public CopyRoutes(
+            CommandBus bus,
+            @Nullable ShardStore store,
+            Supplier<ModelList> models,
+            Pictures pictures,
+            Profile profile) {
+        this.bus = bus;
+        this.store = store;
+        this.models = models;
+        this.pictures = pictures;
+        responses = new FileResponses(bus, profile.upload());
+        hasWebRtc = profile.webrtc().enabled();
+    }
+
+    /** @param hasTabs whether tabs are introduced to each other, and so learn each other's addresses */
+    record Copy(Frame.FileEntry file, boolean hasTabs) {}
+
+    public void mount(Router router, PeerRoute peers, JsonBodies bodies) {
+        var lobby = new TabLobby();
+        router.get(PATH)
+                .handler(request -> admit(
+                        request,
+                        copy -> metainfo(request, copy).onSuccess(file -> {
+                            ObjectNode json = Replies.object()
+                                    .put("magnet", file.magnetLink().toString())
+                                    .put("tabs", copy.hasTabs);
+                            request.response().putHeader("Cache-Control", "no-store");
+                            Replies.write(request, 200, copy.hasTabs ? peers.withIce(json) : json);
+                        })));
+        router.get(PATH + "/torrent")
+                .handler(request -> admit(
+                        request,
+                        copy -> metainfo(request, copy)
+                                .onSuccess(file -> FileResponses.sendBytes(
+                                        request.vertx(),
+                                        request.request(),
+                                        "application/x-bittorrent",
+                                        file.toTorrent()))));
+        router.get(PATH + "/file")
+                .handler(request -> admit(
+                        request,
+                        copy -> responses.sendFile(
+                                request.request(),
+                                copy.file.piecesRoot(),
+                                copy.file.size(),
+                                range -> locate(request, copy.file, range))));
+        router.get(PATH + "/tabs")
+                .handler(request -> admit(request, copy -> {
+                    lobby.enter(request, roomOf(copy));
+                    return Future.succeededFuture();
+                }));
+        router.post(PATH + "/tabs")
+                .handler(request -> admit(
+                        request,
+                        copy -> bodies.read(request)
+                                .map(signal -> lobby.pass(roomOf(copy), signal))
+                                .onSuccess(passed -> Replies.write(
+                                        request, 200, Replies.object().put("passed", passed)))));
+    }
+
+    private void admit(RoutingContext request, Function<Copy, Future<?>> answer) {
+        pictures.whole(false)
+                .compose(
+                        swarm -> answer.apply(allowed(request, swarm.inventory().isPrivate()))
+                                .mapEmpty())
+                .onFailure(request::fail);
+    }
+
+    private Copy allowed(RoutingContext request, boolean isPrivate) {
+        if (!PageFiles.hasWllama()) {
+            throw ApiException.of(
+                    501, "not_implemented", "this Shoal was built without wllama. Build it on a machine that has npm");
+        }
+        requireRights(Keys.personOf(request), isPrivate);
+        return new Copy(weightsOf(models.get(), request.pathParam("digest")), hasWebRtc && !isPrivate);
+    }
+
+    /** @param person null for a client that needs no key, or has the machine's own */
+    static void requireRights(@Nullable Person person, boolean isPrivate) {
+        if (person != null && person.dailyTokens() > 0) {
+            throw forbidden(
+                    "a model on this device would answer beyond your daily limit", person, "--daily-tokens none");
+        }
+        if (person != null && isPrivate && !person.mayManage()) {
+            throw forbidden("a private swarm gives its models only to those who manage them", person, "--manage");
+        }
+    }
+
+    /** Only a listed model is found, and none of the store's other files. */
+    static Frame.FileEntry weightsOf(ModelList list, String digest) {
+        ModelFiles model = list.listed().stream()
+                .flatMap(entry -> Stream.ofNullable(entry.files()))
+                .filter(files -> files.identity().toHex().equals(digest))
+                .findFirst()
+                .orElseThrow(() -> ApiException.of(
+                        404, "model_not_found", "the swarm does not have this model any more. Keep another"));
+        if (model.overlays().adapter() != null) {
+            throw ApiException.refused("this model has an adapter, which a browser cannot run. Keep its base model");
+        }
+        if (model.weights().size() > MAX_BYTES) {
+            throw ApiException.refused("this model has over 2 GB, which a browser cannot run. Keep a smaller one");
+        }
+        return model.weights();
+    }
+
+    private static ApiException forbidden(String why, Person person, String option) {
+        return ApiException.of(
+                403,
+                "permission_error",
+                why + ". The swarm's owner can allow it: shoal people set " + person.name() + " " + option);
+    }
+
+    private static String roomOf(Copy copy) {
+        if (!copy.hasTabs) {
+            throw ApiException.of(
+                    403, "permission_error", "no tabs are introduced in a private swarm, or with webrtc.enabled off");
+        }
+        return copy.file.piecesRoot().toHex();
+    }
+
+    /** Under the swarm's name for the file, so that every machine gives the same info-hash. */
+    private Future<Metainfo> metainfo(RoutingContext request, Copy copy) {
+        Function<Object, Future<Metainfo>> look = _ -> request.vertx()
+                .executeBlocking(() -> stored(copy.file).metainfo().plain().named(copy.file.name()), false);
+        return look.apply(copy)
+                .recover(_ -> fetch(copy.file, new Local.Part.Metadata()).compose(look::apply));
+    }
+
+    private Future<Path> locate(RoutingContext request, Frame.FileEntry file, ByteRange range) {
+        return request.vertx()
+                .executeBlocking(() -> intact(file, range), false)
+                .recover(_ -> fetch(file, new Local.Part.Ranges(List.of(range))));
+    }
+
+    /** A page asks no source again that has sent it a damaged piece, so the store checks them first. */
+    private Path intact(Frame.FileEntry file, ByteRange range) throws IOException {
+        long first = range.offset() / Pieces.BLOCK_SIZE;
+        Objects.requireNonNull(store)
+                .read(file.piecesRoot(), first, (int) (Math.ceilDiv(range.end(), Pieces.BLOCK_SIZE) - first));
+        return stored(file).path();
+    }
+
+    private StoredFile stored(Frame.FileEntry file) {
+        return Objects.requireNonNull(store).find(file.piecesRoot()).orElseThrow();
+    }
+
+    private Future<Path> fetch(Frame.FileEntry file, Local.Part part) {
+        var wish = new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
+        return bus.ask(Addresses.FETCH, wish.as(Urgency.SOON))
+                .map(Local.FileFetched::path)
+                .recover(failure -> Future.failedFuture(ApiException.of(
+                        502,
+                        "pieces_missing",
+                        "this machine cannot get all of the model: "
+                                + pictures.spell(String.valueOf(failure.getMessage())))));
+    }
+}
