@@ -111,9 +111,10 @@ async function nextPart(exchange, patienceMs) {
   if (typeof size !== "number" || !(size > 0 && size <= MAX_PART)) throw new Error("it sent a part of a wrong size");
   const bytes = new Uint8Array(size);
   for (let at = 0, piece = head; ; piece = await expect(exchange, "inference_state", patienceMs())) {
-    const data = atob(String(piece.data));
+    const data = fromBase64(String(piece.data));
     if (piece.offset !== at || !data.length || at + data.length > size) throw new Error("it sent pieces out of order");
-    for (let i = 0; i < data.length; i++) bytes[at++] = data.charCodeAt(i);
+    bytes.set(data, at);
+    at += data.length;
     if (at === size) break;
   }
   return {
@@ -125,3 +126,11 @@ async function nextPart(exchange, patienceMs) {
     bytes,
   };
 }
+
+/**
+ * Older browsers lack the native function.
+ * @param {string} text
+ * @returns {Uint8Array}
+ */
+const fromBase64 = (text) =>
+  Reflect.get(Uint8Array, "fromBase64")?.(text) ?? Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));

@@ -807,7 +807,7 @@ class HouseTest {
         may("bench", "bench.nat", "bench.experts");
         may("bench.experts", "bridge.expert", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.experts", "codec.expert", "codec.gguf", "codec.wire", "verticles.cli", "verticles.inferencestage");
-        may("bench.experts", "bench.race", "bench.report", "bridge.make");
+        may("bench.experts", "bench.race", "bench.serving", "bench.report", "bridge.make");
         may("bench.experts", "codec.command", "codec.holders", "verticles.experts", "verticles.path");
         may("bench.nat", "bench.report", "verticles.cli", "verticles.identity", "verticles.peer", "verticles.quic");
         may("bench.nat", "codec.base", "codec.wire");

@@ -7,6 +7,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 import shoal.bench.experts.ExpertsCommand;
+import shoal.bench.experts.SeedsCommand;
 import shoal.bench.gpu.GpuCommand;
 import shoal.bench.micro.HashCommand;
 import shoal.bench.micro.MatMulCommand;
@@ -34,6 +35,7 @@ import shoal.verticles.config.Home;
         subcommands = {
             EngineCommand.class,
             ExpertsCommand.class,
+            SeedsCommand.class,
             TransferCommand.class,
             BrowserCommand.class,
             BandwidthCommand.class,

@@ -79,7 +79,7 @@ final class HitsPart implements Part {
         }
     }
 
-    private static List<List<Integer>> answers(TensorSource source, Kernels kernels, int tokens) {
+    static List<List<Integer>> answers(TensorSource source, Kernels kernels, int tokens) {
         try (var generator = LocalGenerator.open(source, StageSettings.of(kernels))) {
             return PROMPTS.stream()
                     .map(prompt -> generator

@@ -1,6 +1,5 @@
 package shoal.bench.race;
 
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,12 +11,9 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
-import shoal.bench.report.FatJar;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
-import shoal.verticles.cli.Relaunch;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 
 /** Runs verticles/browser/test/bench.js, which moves one file into tabs of Chromium, and sums its transfers up. */
 @Command(
@@ -80,47 +76,17 @@ public final class BrowserCommand extends BenchCommand {
     }
 
     private List<JsonNode> run(Path folder) throws IOException, InterruptedException {
-        Path sources = Path.of(System.getProperty("shoal.home", "."), "verticles/browser/test")
-                .toAbsolutePath();
-        if (!Files.isDirectory(sources.resolve("node_modules"))) {
-            throw new IOException("webtorrent is not installed. Run npm install in " + sources + ".");
-        }
-        var shoal = new ArrayList<>(
-                List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString()));
-        shoal.addAll(Relaunch.FLAGS);
-        shoal.addAll(List.of(
-                "-cp",
-                FatJar.onClassPath().map(Path::toString).orElse(System.getProperty("java.class.path")),
-                Relaunch.class.getName()));
-        var builder = new ProcessBuilder(
-                        sources.resolve("offline.sh").toString(),
-                        node,
-                        sources.resolve("bench.js").toString(),
-                        String.valueOf(mib),
-                        String.valueOf(rounds))
-                .directory(folder.toFile())
-                .redirectError(ProcessBuilder.Redirect.INHERIT);
-        builder.environment().put("SHOAL_COMMAND", JsonMapper.shared().writeValueAsString(shoal));
-        Process process = builder.start();
         var transfers = new ArrayList<JsonNode>();
-        try (BufferedReader lines = process.inputReader()) {
-            lines.lines().map(JsonMapper.shared()::readTree).forEach(each -> {
-                progress(String.format(
-                        Locale.ROOT,
-                        "%s, round %d, %s: %.1f MiB/s",
-                        each.path("race").asString(),
-                        each.path("round").asInt(),
-                        each.path("taker").asString(),
-                        rate(each)));
-                transfers.add(each);
-            });
-            if (process.waitFor() != 0) {
-                throw new IOException(
-                        "the transfers failed, as told above. Name Node 22 with --node, and Chromium with SHOAL_CHROMIUM.");
-            }
-        } finally {
-            process.destroyForcibly();
-        }
+        new TabScript(node).run(folder, "bench.js", List.of(mib, rounds), each -> {
+            progress(String.format(
+                    Locale.ROOT,
+                    "%s, round %d, %s: %.1f MiB/s",
+                    each.path("race").asString(),
+                    each.path("round").asInt(),
+                    each.path("taker").asString(),
+                    rate(each)));
+            transfers.add(each);
+        });
         return transfers;
     }
 

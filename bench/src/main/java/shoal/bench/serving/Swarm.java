@@ -64,11 +64,12 @@ final class Swarm implements AutoCloseable {
      * @param stages that share the layers
      * @param nodes for each of them: the first computes
      * @param ready whether the others have the layers ready, and not only when they are needed
-     * @param split whether the model is cut into a shard for each stage, to which nodes are pinned
+     * @param split whether the model is cut into a shard for each stage
+     * @param pinned whether each node keeps to one shard
      */
-    record Shape(int stages, int nodes, boolean ready, boolean split) {
+    record Shape(int stages, int nodes, boolean ready, boolean split, boolean pinned) {
         Shape(int stages, int nodes, boolean ready) {
-            this(stages, nodes, ready, true);
+            this(stages, nodes, ready, true, true);
         }
 
         /** A node for each stage, and no spare. */
@@ -221,7 +222,7 @@ final class Swarm implements AutoCloseable {
     static Swarm unsplit(ServingCommand.Settings settings, int nodes) throws IOException, InterruptedException {
         var swarm = new Swarm(
                 settings,
-                new Shape(1, 1, true, false),
+                new Shape(1, 1, true, false, false),
                 null,
                 List.of("coordinator.groups=" + (nodes > 1 ? "always" : "never"), "coordinator.warmUpSeconds=0"));
         try {
@@ -282,7 +283,7 @@ final class Swarm implements AutoCloseable {
                     String.valueOf(threads),
                     "--set",
                     "compute.kernels=" + kernels));
-            if (shape.split()) { // A small model would be placed on one node, where it is faster.
+            if (shape.pinned()) { // A small model would be placed on one node, where it is faster.
                 arguments.addAll(List.of("--shard-id", String.valueOf(stage)));
             }
             var node = new Member("node" + started++, arguments);
