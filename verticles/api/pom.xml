@@ -132,7 +132,7 @@
             <phase>process-resources</phase>
             <configuration>
               <target>
-                <exec executable="sh" failonerror="true" osfamily="unix">
+                <exec executable="sh" failonerror="false" failifexecutionfails="false">
                   <arg value="${project.basedir}/src/main/npm/wllama.sh"/>
                   <arg value="${wllama.version}"/>
                   <arg value="${project.build.outputDirectory}/page/lib/wllama"/>

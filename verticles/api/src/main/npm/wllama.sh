@@ -3,18 +3,17 @@
 set -eu
 version=$1 out=$2 work=$3/$1
 if [ ! -d "$work" ]; then
-  if ! command -v npm >/dev/null; then
-    echo 'shoal: npm is not installed, so the page of this jar cannot keep a model on a device.' >&2
+  mkdir -p "$work.part"
+  if ! (cd "$work.part" && npm pack --loglevel=error --prefer-offline "@wllama/wllama@$version" "@wllama/wllama-compat@$version" >/dev/null); then
+    echo 'shoal: npm did not fetch wllama, so the page of this jar cannot keep a model on a device.' >&2
     exit 0
   fi
-  mkdir -p "$work.part"
-  (cd "$work.part" && npm pack --loglevel=error --prefer-offline "@wllama/wllama@$version" "@wllama/wllama-compat@$version" >/dev/null)
   mv "$work.part" "$work"
   rm -rf "$out"
 fi
 [ ! -d "$out" ] || exit 0
 
-take() { tar -xzOf "$work/wllama-$1-$version.tgz" "package/$2" >"$out.part/$3"; }
+take() { tar -xzOf - "package/$2" <"$work/wllama-$1-$version.tgz" >"$out.part/$3"; }
 mkdir -p "$out.part/compat"
 take wllama LICENCE LICENSE
 take wllama esm/index.min.js index.min.js

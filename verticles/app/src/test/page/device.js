@@ -152,7 +152,7 @@ async function damageStorage() {
  * @param {string} model a tiny one that continues stories
  */
 export function testMishaps(browser, address, model) {
-  test("a device is offered only what it can hold, and is told when its storage is full", async () => {
+  test("a device is offered only what it can hold, is told when its storage is full, and hands its copy on", async () => {
     const first = () => Object.defineProperty(navigator, "deviceMemory", { value: 0.25 });
     const device = await Device.open(browser, address, { first });
     await device.choose(model);
@@ -169,6 +169,17 @@ export function testMishaps(browser, address, model) {
     await system.send("Storage.overrideQuotaForOrigin", { origin });
     await device.press("Fetch again");
     await device.isReady();
+
+    // The machine gives this phone nothing, so all comes from the other tab.
+    const noWebSeed = () => {
+      const send = fetch;
+      window.fetch = (address, options) =>
+        String(address).endsWith("/file") ? Promise.reject(new TypeError()) : send(address, options);
+    };
+    const phone = await Device.open(browser, address, { first: noWebSeed });
+    await phone.keep(model);
+    await phone.says(/[\d.]+ MB of it came from other tabs/);
+    await phone.close();
     await device.press("Remove from this device");
     const left = await device.page.evaluate(async () => {
       await import(`${location.origin}/page/peer/index.js`);

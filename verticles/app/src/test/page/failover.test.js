@@ -61,30 +61,17 @@ test("an answer goes on through the coordinator's death", async () => {
 
 testMishaps(browser, address, basename(tiny));
 
-test("a phone gets the model from another tab, goes on alone in mid-answer, and opens without a network", async () => {
-  const laptop = await Device.open(browser, address);
-  await laptop.keep(basename(model));
+test("a phone goes on alone in mid-answer, and opens without a network", async () => {
   const phone = await Device.open(browser, address, PHONE);
-  // The machine must not give everything before the tabs have met.
-  await phone.page.evaluate(() => {
-    const send = fetch;
-    const bar = /** @type {HTMLProgressElement} */ (document.querySelector("#keep-progress"));
-    const begun = new Promise((resolve) =>
-      new MutationObserver(() => bar.value && resolve(0)).observe(bar, { attributes: true }),
-    );
-    window.fetch = (address, options) =>
-      (String(address).endsWith("/file") ? begun : Promise.resolve()).then(() => send(address, options));
-  });
   await phone.press("Menu");
   await phone.keep(basename(model));
-  await phone.says(/\d+ MB of it came from other tabs.* no WebGPU for it, so the processor computes/);
+  await phone.says(/no WebGPU for it, so the processor computes/);
   await inspectPhone(phone.page, "keep");
-  await laptop.close();
 
   await phone.press("Chat");
   await phone.page.getByLabel("Model", { exact: true }).selectOption(basename(model));
   await phone.context.route("**/completions", (route) =>
-    route.continue({ postData: { ...route.request().postDataJSON(), ...steering } }),
+    route.continue({ postData: { ...route.request().postDataJSON(), ...steering, max_tokens: 4000 } }),
   );
   const reply = await phone.send("Tell a long story.");
   await reply.locator(".answer", { hasText: /^.{20}/s }).waitFor();

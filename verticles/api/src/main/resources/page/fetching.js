@@ -75,48 +75,44 @@ async function inSwarm({ model }, signal, work) {
 }
 
 /**
- * A download that stands still begins anew with what it has, at whichever machine answers.
- * @param {Copy} wanted
+ * Fails if the download stands still, so that it begins anew with what it has, at whichever machine answers.
+ * @param {P2PSwarm} swarm
  * @param {AbortSignal} signal
+ * @param {number} patience
+ * @returns {Promise<boolean>} false if there is no room
  */
-async function bring(wanted, signal) {
-  /** @type {unknown} */
-  let fatal;
-  await insist(signal, (patience, onProgress) =>
-    inSwarm(wanted, signal, async (swarm, _, met) => {
-      const stalled = new AbortController();
-      let timer = 0;
-      function grown() {
-        clearTimeout(timer);
-        timer = window.setTimeout(() => stalled.abort(new Error(STALLED)), patience);
-      }
-      await met;
-      grown();
-      swarm.on("progress", onProgress);
-      try {
-        const either = AbortSignal.any([signal, stalled.signal, line.signal]);
-        either.throwIfAborted();
-        await swarm.downloadAll(grown, { signal: either });
-      } catch (failure) {
-        if (/** @type {{code?: string}} */ (failure).code !== "full") throw failure;
-        fatal = new Error(FULL);
-        return;
-      } finally {
-        clearTimeout(timer);
-      }
-      // A model that this browser cannot run must show that now, and not on the train.
-      await loadModel(swarm, wanted.model).then(
-        (engine) => engine.exit(),
-        (failure) => {
-          fatal = new Error(`This browser cannot run the model (${failure.message}). Keep a smaller or an older one.`);
-        },
-      );
-      const { bySource, corrupt } = swarm.getStats();
-      if (!signal.aborted) amendCopy({ came: { tabs: bySource.tab, corrupt } });
-    }),
-  );
-  if (fatal) throw fatal;
+async function download(swarm, signal, patience) {
+  const stalled = new AbortController();
+  let timer = 0;
+  function grown() {
+    clearTimeout(timer);
+    timer = window.setTimeout(() => stalled.abort(new Error(STALLED)), patience);
+  }
+  try {
+    const either = AbortSignal.any([signal, stalled.signal, line.signal]);
+    either.throwIfAborted();
+    grown();
+    await swarm.downloadAll(grown, { signal: either });
+    return true;
+  } catch (failure) {
+    if (/** @type {{code?: string}} */ (failure).code === "full") return false;
+    throw failure;
+  } finally {
+    clearTimeout(timer);
+  }
 }
+
+/**
+ * A model that this browser cannot run must show that now, and not on the train.
+ * @param {P2PSwarm} swarm
+ * @param {Copy} wanted
+ * @returns {Promise<string>} the trouble, if any
+ */
+const tryOut = (swarm, { model }) =>
+  loadModel(swarm, model).then(
+    (engine) => engine.exit().then(() => ""),
+    (failure) => `This browser cannot run the model (${failure.message}). Keep a smaller or an older one.`,
+  );
 
 /**
  * @param {Copy} wanted
@@ -124,13 +120,21 @@ async function bring(wanted, signal) {
  */
 async function fetchAll(wanted, signal) {
   try {
-    const shown = await insist(signal, async () => {
-      await ask(`v1/shoal/copies/${wanted.model.meta?.digest}`, signal); // A refusal comes before any large file.
-      return (await ask("api/show", signal, { model: wanted.model.id })).json();
+    await insist(signal, async (patience, onProgress) => {
+      await inSwarm(wanted, signal, async (swarm, _, met) => {
+        const { system } = await (await ask("api/show", signal, { model: wanted.model.id })).json();
+        await Promise.all([keepEngine(), met]);
+        const trouble = (await download(swarm.on("progress", onProgress), signal, patience))
+          ? await tryOut(swarm, wanted)
+          : FULL;
+        signal.throwIfAborted();
+        if (trouble || !job) return amendCopy({ state: "stopped", trouble });
+        const { bySource, corrupt } = swarm.getStats();
+        job.state = "whole"; // This job goes on, and hands the copy on.
+        amendCopy({ state: "whole", system, came: { tabs: bySource.tab, corrupt } });
+        await ended(signal);
+      });
     });
-    await keepEngine();
-    await bring(wanted, signal);
-    if (!signal.aborted) amendCopy({ state: "whole", system: shown.system });
   } catch (failure) {
     if (signal.aborted) return;
     const { name, message } = /** @type {Error} */ (failure);
