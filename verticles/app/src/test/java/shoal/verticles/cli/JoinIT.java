@@ -1,9 +1,12 @@
 package shoal.verticles.cli;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -204,6 +207,7 @@ final class JoinIT {
         try (var api = new Streams(api(porch), 20)) {
             expected = api.begin(1).texts();
         }
+        assertGivesItsPageTheModel(porch);
         porch.kill();
         shelf.kill();
         assertEnds(program.run("kitchen", "remove", "shelf"), 0, "shelf is removed");
@@ -248,5 +252,18 @@ final class JoinIT {
                 Program.command("up", Program.MODEL.toString(), "--listen-addr", "10.88.0.1", "--no-port-mapping");
         program.launch("one address", BrowserPrograms.offline(up.toArray(String[]::new)))
                 .awaitLine("ready on this machine");
+    }
+
+    /** A machine that only asks has no piece, and gets them from the others. */
+    private static void assertGivesItsPageTheModel(Program.Running machine) throws IOException {
+        try (InputStream models = URI.create(api(machine) + "/models").toURL().openStream()) {
+            String digest =
+                    Program.JSON.readTree(models).at("/data/0/meta/digest").asString();
+            try (InputStream file = URI.create(api(machine) + "/shoal/copies/" + digest + "/file")
+                    .toURL()
+                    .openStream()) {
+                assertArrayEquals(Files.readAllBytes(Program.MODEL), file.readAllBytes());
+            }
+        }
     }
 }

@@ -18,6 +18,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.ByteRange;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.InfoHash;
@@ -268,9 +269,10 @@ public final class PieceFetcherVerticle extends VerticleBase {
      * Looks the hash up in the store, ignoring a complete file that has since changed or vanished. It runs on a worker.
      */
     private Optional<StoredFile> inStore(Local.FetchFile wanted) throws IOException {
-        if (wanted.part() instanceof Local.Part.Header
+        List<ByteRange> ranges = wanted.part() instanceof Local.Part.Ranges(List<ByteRange> some) ? some : List.of();
+        if ((wanted.part() instanceof Local.Part.Header || !ranges.isEmpty())
                 && store.find(wanted.hash()).filter(StoredFile::isWhole).isEmpty()) {
-            new LookIn(store, settings.lookIn()).takeJoinedHeader(wanted.name(), wanted.hash());
+            new LookIn(store, settings.lookIn()).takeFromJoinedSet(wanted.name(), wanted.hash(), ranges);
         }
         Optional<StoredFile> found =
                 store.find(wanted.hash()).or(() -> store.find(new InfoHash(wanted.hash()), wanted.name()));

@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
@@ -119,18 +120,30 @@ public final class LookIn {
         return null;
     }
 
-    /** Puts the header of a {@link #joinedSet} into the store, since a process fetches nothing from itself. */
-    public void takeJoinedHeader(String name, Hash256 hash) throws IOException {
+    /** Puts the header and some ranges of a {@link #joinedSet} into the store, since a process fetches nothing from itself. */
+    public void takeFromJoinedSet(String name, Hash256 hash, List<ByteRange> ranges) throws IOException {
         StoredFile set = joinedSet(name, hash);
         if (set == null) {
             return;
         }
         var joined = new JoinedFile(store, soundParts(set.path()));
-        Pieces pieces = store.begin(set.metainfo(), 0).metainfo().pieces();
-        for (int piece = 0; piece < Math.ceilDiv(joined.headerBytes(), pieces.pieceLength()); piece++) {
+        long size = ranges.stream().mapToLong(ByteRange::size).sum();
+        Pieces pieces = store.begin(set.metainfo(), size).metainfo().pieces();
+        Bitfield wanted = StoredFile.covering(
+                pieces,
+                Stream.concat(Stream.of(new ByteRange(0, joined.headerBytes())), ranges.stream())
+                        .toList());
+        Bitfield here = store.find(set.piecesRoot()).orElseThrow().verified();
+        for (int piece = wanted.nextSet(0); piece >= 0; piece = wanted.nextSet(piece + 1)) {
+            if (here.get(piece)) {
+                continue;
+            }
             ByteBuffer bytes = ByteBuffer.allocate(pieces.sizeOf(piece));
             joined.read(pieces.offsetOf(piece), bytes.capacity(), bytes);
             store.write(set.piecesRoot(), piece, bytes.flip());
+        }
+        if (store.find(set.piecesRoot()).orElseThrow().isWhole()) {
+            store.settle(set.piecesRoot());
         }
     }
 

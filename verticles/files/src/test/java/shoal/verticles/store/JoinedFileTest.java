@@ -17,6 +17,7 @@ import java.util.SequencedMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.GgufWriter;
@@ -70,7 +71,7 @@ class JoinedFileTest {
 
     @Test
     void aSetIsFoundInPlaceByTheHashOfItsJoinedFile() throws IOException {
-        List<TensorInfo> tensors = Stream.of(3L, 8L)
+        List<TensorInfo> tensors = Stream.of(3L, 80_000L)
                 .map(size -> new TensorInfo("t" + size, List.of(size), GgmlType.F32, 0))
                 .toList();
         for (int part = 0; part < 2; part++) {
@@ -88,6 +89,18 @@ class JoinedFileTest {
                     folder.resolve("m-00001-of-00002.gguf"),
                     Objects.requireNonNull(lookIn.joinedSet("m.gguf", root)).path());
             assertNull(lookIn.joinedSet("m.gguf", Hash256.ZERO));
+
+            try (ShardStore bare = ShardStore.open(folder.resolve("bare"), BlockHasher.plain())) {
+                new LookIn(bare, List.of(folder)).takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(140_000, 9)));
+                assertEquals(
+                        List.of(new ByteRange(0, 65_536), new ByteRange(131_072, 65_536)),
+                        bare.find(root).orElseThrow().heldRanges());
+                new LookIn(bare, List.of(folder)).takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(0, 320_000)));
+                assertEquals(
+                        -1,
+                        Files.mismatch(
+                                folder.resolve("whole"), bare.shardsDirectory().resolve("m.gguf")));
+            }
         }
     }
 

@@ -125,7 +125,8 @@ public final class CopyRoutes {
                     501, "not_implemented", "this Shoal was built without wllama. Build it on a machine that has npm");
         }
         requireRights(Keys.personOf(request), isPrivate);
-        return new Copy(weightsOf(models.get(), request.pathParam("digest")), hasWebRtc && !isPrivate);
+        Stream<ModelFiles> listed = models.get().listed().stream().flatMap(entry -> Stream.ofNullable(entry.files()));
+        return new Copy(weightsOf(listed, request.pathParam("digest")), hasWebRtc && !isPrivate);
     }
 
     /** @param person null for a client that needs no key, or has the machine's own */
@@ -140,10 +141,8 @@ public final class CopyRoutes {
     }
 
     /** Only a listed model is found, and none of the store's other files. */
-    static Frame.FileEntry weightsOf(ModelList list, String digest) {
-        ModelFiles model = list.listed().stream()
-                .flatMap(entry -> Stream.ofNullable(entry.files()))
-                .filter(files -> files.identity().toHex().equals(digest))
+    static Frame.FileEntry weightsOf(Stream<ModelFiles> listed, String digest) {
+        ModelFiles model = listed.filter(files -> files.identity().toHex().equals(digest))
                 .findFirst()
                 .orElseThrow(() -> ApiException.of(
                         404, "model_not_found", "the swarm does not have this model any more. Keep another"));
@@ -176,13 +175,13 @@ public final class CopyRoutes {
         Function<Object, Future<Metainfo>> look = _ -> request.vertx()
                 .executeBlocking(() -> stored(copy.file).metainfo().plain().named(copy.file.name()), false);
         return look.apply(copy)
-                .recover(_ -> fetch(copy.file, new Local.Part.Metadata()).compose(look::apply));
+                .recover(_ -> fetch(request, copy.file, new Local.Part.Header()).compose(look::apply));
     }
 
     private Future<Path> locate(RoutingContext request, Frame.FileEntry file, ByteRange range) {
         return request.vertx()
                 .executeBlocking(() -> intact(file, range), false)
-                .recover(_ -> fetch(file, new Local.Part.Ranges(List.of(range))));
+                .recover(_ -> fetch(request, file, new Local.Part.Ranges(List.of(range))));
     }
 
     /** A page asks no source again that has sent it a damaged piece, so the store checks them first. */
@@ -197,9 +196,15 @@ public final class CopyRoutes {
         return Objects.requireNonNull(store).find(file.piecesRoot()).orElseThrow();
     }
 
-    private Future<Path> fetch(Frame.FileEntry file, Local.Part part) {
-        var wish = new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
-        return bus.ask(Addresses.FETCH, wish.as(Urgency.SOON))
+    private Future<Path> fetch(RoutingContext request, Frame.FileEntry file, Local.Part part) {
+        var wish = new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
+                .as(Urgency.SOON);
+        request.addEndHandler(ended -> {
+            if (ended.failed() && part instanceof Local.Part.Ranges) { // Other pages may wait for the same header.
+                bus.tell(Addresses.FETCH_WITHDRAWN, wish);
+            }
+        });
+        return bus.ask(Addresses.FETCH, wish)
                 .map(Local.FileFetched::path)
                 .recover(failure -> Future.failedFuture(ApiException.of(
                         502,
