@@ -86,7 +86,7 @@ test("a user joins, pauses, reloads, and sees pieces come from a node and from a
   await press("Swarm", second);
   await second.evaluate(rationed((_, index) => index % 8 === 1));
   await press("Join as a peer", second);
-  await second.getByText(/nodes [23]\d /).waitFor();
+  await second.getByText(/nodes 1\d /).waitFor();
   await second.locator("#tab").scrollIntoViewIfNeeded();
   await shoot("peer-phone", second);
   assert(await second.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
@@ -97,7 +97,7 @@ test("a user joins, pauses, reloads, and sees pieces come from a node and from a
   await card.getByText(/tabs \d\d/).waitFor();
   await shoot("peer-arriving");
   // On a busy machine the whole file takes longer than one wait.
-  for (const megabytes of [50, 100, 150, 190]) {
+  for (const megabytes of [50, 100]) {
     await until(async () => (await card.innerText()).match(/nodes (\d+) MB/)?.[1] >= megabytes);
   }
   await card.getByText(`All ${Math.round(statSync(model).size / 1e6)} MB here`).waitFor();

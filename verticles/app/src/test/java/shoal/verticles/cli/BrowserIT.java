@@ -11,7 +11,6 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.cli.files.Models;
 
 /** Runs the scripts in verticles/browser/test: tabs in Chromium with Shoal's processes and unmodified clients, without a way out. */
 final class BrowserIT {
@@ -47,8 +46,7 @@ final class BrowserIT {
     @Tag("slow")
     void thePageJoinsAndAsksTheFastestPeer() throws Exception {
         requireCoturn();
-        PublishedModels.requireSmol();
-        run("page.test.js", Models.resolve(PublishedModels.SMOL).toString());
+        run("page.test.js", PublishedModels.smallSmol().toString());
     }
 
     @Test

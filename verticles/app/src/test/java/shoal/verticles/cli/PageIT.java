@@ -30,7 +30,8 @@ final class PageIT {
 
     @Test
     void aUserChatsAndWatchesTheSwarm(@TempDir Path directory) throws Exception {
-        run(NODE, "page.test.js", directory, smol());
+        PublishedModels.requireSmol();
+        run(NODE, "page.test.js", directory, Models.resolve(PublishedModels.SMOL));
         BufferedImage shown = ImageIO.read(directory.resolve("invitation.png").toFile());
         int width = shown.getWidth();
         int height = shown.getHeight();
@@ -47,9 +48,8 @@ final class PageIT {
     @Test
     @Tag("slow")
     void anAnswerGoesOnAtAnotherMachineAndThenOnTheDevice(@TempDir Path directory) throws Exception {
-        String small = PublishedModels.SMOL + ":Q8_0";
-        PublishedModels.require(small);
-        run(BrowserPrograms.offline("node"), "failover.test.js", directory, Models.resolve(small), Program.MODEL);
+
+        run(BrowserPrograms.offline("node"), "failover.test.js", directory, PublishedModels.smallSmol(), Program.MODEL);
     }
 
     @Test
@@ -58,7 +58,7 @@ final class PageIT {
         for (String program : List.of("firefox-esr", "WebKitWebDriver", "Xvfb")) {
             assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is missing; run .ci/install.sh");
         }
-        run(BrowserPrograms.offline("node"), "people.test.js", directory, smol());
+        run(BrowserPrograms.offline("node"), "people.test.js", directory, PublishedModels.smallSmol());
     }
 
     @Test
@@ -71,11 +71,6 @@ final class PageIT {
     @Test
     void aPhoneBearsWhatBefallsItsMachinesAndItsStorage(@TempDir Path directory) throws Exception {
         run(NODE, "phone.test.js", directory, Program.REPOSITORY.resolve("verticles/api/target/classes/page"));
-    }
-
-    private static Path smol() throws Exception {
-        PublishedModels.requireSmol();
-        return Models.resolve(PublishedModels.SMOL);
     }
 
     private static void run(List<String> node, String script, Path directory, Path... inputs) throws Exception {

@@ -15,6 +15,7 @@ import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.stream.Stream;
 import java.util.zip.ZipFile;
+import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.web.HttpStatusException;
@@ -30,10 +31,21 @@ final class PublishedModels {
     private static final int GEMMA_PARTS = 4;
     private static final String GEMMA_SHA256 = "a5fd3b62230aa5ec60212297dc9d20eaa70578ac519e00d93a17e44c087a6818";
 
+    private static @Nullable Path smallSmol;
+
     private PublishedModels() {}
 
     static void requireSmol() throws IOException {
         require(SMOL);
+    }
+
+    /** SmolLM2 in Q8_0, which costs half as much to copy, to hash and to run, for tests that compare no tokens with transformers'. */
+    static Path smallSmol() throws IOException {
+        if (smallSmol == null) {
+            require(SMOL + ":Q8_0");
+            smallSmol = Models.resolve(SMOL + ":Q8_0");
+        }
+        return smallSmol;
     }
 
     /** Downloads and converts a model, with no bound on the time. */

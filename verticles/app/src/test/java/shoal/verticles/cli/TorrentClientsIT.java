@@ -9,7 +9,6 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.cli.files.Models;
 
 /** Runs src/test/torrents/test_clients.py: libtorrent, aria2 and Transmission take from Shoal and give to it. */
 final class TorrentClientsIT {
@@ -24,8 +23,7 @@ final class TorrentClientsIT {
     @Test
     @Tag("slow")
     void clientsTakeAndGiveAPublishedModel() throws Exception {
-        PublishedModels.requireSmol();
-        run(Models.resolve(PublishedModels.SMOL));
+        run(PublishedModels.smallSmol());
     }
 
     private void run(Path model) throws Exception {
