@@ -266,7 +266,10 @@ export class P2PSwarm extends Emitter {
    */
   prefill(request, options = {}) {
     if (!this.#options.remotePrefill) {
-      throw new SwarmError("unsupported", "A peer would read the prompt. Allow that with the option remotePrefill.");
+      throw new SwarmError(
+        "unsupported",
+        `A ${options.from ?? "node"} would read the prompt. Allow that with the option remotePrefill.`,
+      );
     }
     return prefill(
       request,

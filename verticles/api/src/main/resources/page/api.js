@@ -1,6 +1,6 @@
 import { sentence } from "./format.js";
 import { key, proof, refusal, refuse } from "./key.js";
-import { absences, base, check, heard, isHome, line, pause, watching } from "./way.js";
+import { absences, base, check, heard, isHome, line, pause, unlessAborted, watching } from "./way.js";
 
 const LOOK_UP_MILLIS = 30_000;
 /** A stream that waits says so every 10 s. */
@@ -77,19 +77,6 @@ export async function ask(path, signal, body, method) {
     throw failure;
   }
 }
-
-/**
- * @template T
- * @param {Promise<T>} promise
- * @param {AbortSignal} signal
- * @returns {Promise<T>}
- */
-const unlessAborted = (promise, signal) =>
-  new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    signal.addEventListener("abort", () => reject(signal.reason));
-    promise.then(resolve, reject);
-  });
 
 /**
  * Repeats work whose connection breaks, at whichever machine answers, and waits for as long as none does.

@@ -1,6 +1,7 @@
 // The model that this device keeps: the page's note of it, and its pieces in the browser's storage.
 
 import { load, save } from "./storage.js";
+import { unlessAborted } from "./way.js";
 
 /**
  * @import { Model } from "./models.js"
@@ -74,17 +75,18 @@ export const inTurn = (signal, work) => navigator.locks.request(LOCK, { signal }
  * Opens the pieces for some work, and verifies them. Call it in this tab's turn.
  * @template T
  * @param {string | ArrayBuffer} source a magnet link or a torrent
- * @param {Options} options
+ * @param {Options & {signal?: AbortSignal}} options the signal ends the verifying
  * @param {(swarm: P2PSwarm, isWhole: boolean) => Promise<T>} work
  */
-export async function withPieces(source, options, work) {
+export async function withPieces(source, { signal, ...options }, work) {
   const { P2PSwarm } = await import("./peer/index.js");
   const swarm = new P2PSwarm(source, { ...options, memoryBytes: 0 });
   try {
     await swarm.join();
     // Without a size the storage has lost the torrent too.
-    const size = swarm.getStats().size && (await swarm.getContent()).size;
-    return await work(swarm, size > 0 && swarm.getStats().bytes === size);
+    if (swarm.getStats().size) await unlessAborted(swarm.getContent(), signal);
+    const { size, bytes } = swarm.getStats();
+    return await work(swarm, size > 0 && bytes === size);
   } finally {
     await swarm.leave();
   }

@@ -51,9 +51,10 @@ async function inSwarm({ model }, signal, work) {
   signal.throwIfAborted();
   amendCopy({ magnet: invitation.magnet });
   const headers = credentials();
-  /** @type {Options} */
+  /** @type {Options & {signal: AbortSignal}} */
   const options = {
     ...(invitation.tabs && iceOptions(invitation, invite)),
+    signal,
     webSeeds: [`${base}${path}/file`],
     fetch: (url, init) => fetch(url, { ...init, headers: { ...init.headers, ...headers } }),
   };
@@ -151,8 +152,15 @@ async function fetchAll(wanted, signal) {
  * @param {Copy} wanted
  * @param {AbortSignal} signal
  */
-const handOn = (wanted, signal) =>
-  inSwarm(wanted, signal, async (swarm, isWhole) => (isWhole ? ended(signal) : noteLoss(swarm)));
+async function handOn(wanted, signal) {
+  try {
+    await inSwarm(wanted, signal, async (swarm, isWhole) => (isWhole ? ended(signal) : noteLoss(swarm)));
+  } catch (failure) {
+    // The swarm may have dropped the model, which the device keeps all the same.
+    if (failure instanceof Refusal)
+      await withPieces(wanted.magnet ?? "", { signal }, async (swarm, isWhole) => isWhole || noteLoss(swarm));
+  }
+}
 
 /** Does what the copy's state asks for, in one tab of the browser at a time. */
 function follow() {

@@ -6,7 +6,7 @@ import { followCopy, progress } from "./fetching.js";
 import { bytes, counted } from "./format.js";
 import { models, store, writes } from "./models.js";
 import { isLost } from "./way.js";
-import { CONTEXT, handicap } from "./wllama.js";
+import { CONTEXT, FILES, handicap } from "./wllama.js";
 
 /** @import { Model } from "./models.js" */
 
@@ -69,6 +69,7 @@ async function remove() {
   noteCopy(undefined);
   const { clearStorage } = await import("./peer/index.js");
   if (only) await inTurn(new AbortController().signal, () => clearStorage({ only }));
+  for (const name of await caches.keys()) for (const file of FILES) await (await caches.open(name)).delete(file);
   measure();
 }
 

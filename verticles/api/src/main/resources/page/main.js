@@ -101,7 +101,7 @@ function showProblem(ofSwarm) {
 }
 
 /** Lets the page open while its machine is off, and a kept model answer. */
-const keepFiles = () => navigator.serviceWorker && (copy ? keepEngine() : keepShell()).catch(console.warn);
+const keepFiles = () => navigator.serviceWorker && (copy?.magnet ? keepEngine() : keepShell()).catch(console.warn);
 
 function showChosenModel() {
   const model = chosenModel();

@@ -237,7 +237,7 @@ async function onDevice(history, reply, { system, temperature }, signal, onGrowt
   document.addEventListener("resume", noteFreeze);
   try {
     for await (const { choices } of generateHere(body, signal, () => awaits("Reading the conversation"))) {
-      if (signal.aborted) return;
+      if (signal.aborted) continue; // wllama ends the loop itself, by an error that must be taken.
       const [{ delta, text, finish_reason } = {}] = choices;
       reply.content += delta?.content ?? text ?? "";
       if (delta?.reasoning_content) reply.thought = (reply.thought ?? "") + delta.reasoning_content;

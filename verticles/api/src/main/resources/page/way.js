@@ -36,6 +36,19 @@ export const others = () => (isPersonal() ? origins.map((origin) => `${origin}/`
 /** @param {number} millis */
 export const pause = (millis) => new Promise((resolve) => setTimeout(resolve, millis));
 
+/**
+ * @template T
+ * @param {Promise<T>} promise
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<T>}
+ */
+export const unlessAborted = (promise, signal) =>
+  new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
+    signal?.addEventListener("abort", () => reject(signal.reason));
+    promise.then(resolve, reject);
+  });
+
 /** @param {string[]} named by the swarm. Those that are off now stay known for a while, since they may return first. */
 export function remember(named) {
   origins = [...new Set([...named, ...origins])].slice(0, named.length + 4);
