@@ -9,7 +9,7 @@ compute_tests='shoal/codec/**/*Test,shoal/bridge/**/*Test'
 bench_tests='shoal/bench/**/*Test,StageAllocationTest'
 # These download nothing, so they can run in a network of their own, where their swarms meet no others. The list is as long as it
 # takes for the offline and the end-to-end lane to end together.
-offline_tests='NatIT,SlowLinkIT,ServingCommandIT,GroupBenchIT,HomeCommandIT,RecentFamiliesIT,JoinIT,SetUpOnceIT,FailoverIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT,WakeIT,SwarmIT,GroupsIT,ApiIT,StandbyIT,SeveralModelsIT,LostOwnerIT'
+offline_tests='NatIT,SlowLinkIT,ServingCommandIT,GroupBenchIT,HomeCommandIT,RecentFamiliesIT,JoinIT,SetUpOnceIT,FailoverIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT,WakeIT,SwarmIT,GroupsIT,ApiIT,StandbyIT,SeveralModelsIT,LostOwnerIT,OneShoalIT'
 within=() # The command that a lane runs Maven in.
 
 failures() { # LOG: what each failed class logged last and threw, or else Maven's own errors

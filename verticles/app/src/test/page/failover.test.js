@@ -5,7 +5,7 @@ import { basename } from "node:path";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { Device, testMishaps } from "./device.js";
-import { inspectPhone, PHONE, repository } from "./inspect.js";
+import { inspect, inspectPhone, PHONE, repository } from "./inspect.js";
 import { invitation, pageAddress, shoal } from "./swarm.js";
 
 const END_OF_TURN = 2;
@@ -89,6 +89,6 @@ test("a phone goes on alone in mid-answer, and opens without a network", async (
   await phone.press("Menu");
   await phone.press("New chat");
   assert.match(await phone.ask("What is the capital of France?"), /Paris.*This device answers with/s);
-  await inspectPhone(phone.page, "offline");
+  await inspect(phone.page, "offline");
   await phone.close();
 });

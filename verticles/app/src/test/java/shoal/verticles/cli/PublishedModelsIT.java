@@ -70,7 +70,7 @@ final class PublishedModelsIT {
         PublishedModels.requireSmol();
         JsonNode alone = askSmol("How do bees make honey?");
         assertTrue(alone.path("text").asString().contains("nectar"), alone::toString);
-        assertAlike(alone, run("demo", "--model", PublishedModels.SMOL, "--kill", "--json"));
+        assertAlike(alone, run("demo", "--model", PublishedModels.SMOL, "--shards=2", "--nodes=3", "--kill", "--json"));
     }
 
     @ParameterizedTest
@@ -95,7 +95,9 @@ final class PublishedModelsIT {
         String prompt = "--prompt=The capital of France is";
         JsonNode alone = run("generate", "--model", file, prompt, "--tokens=64", "--json");
         assertTrue(alone.path("text").asString().contains("largest city in France"), alone::toString);
-        assertAlike(alone, run("demo", "--model", file, prompt, "--tokens=64", "--shards=3", "--kill", "--json"));
+        assertAlike(
+                alone,
+                run("demo", "--model", file, prompt, "--tokens=64", "--shards=2", "--nodes=3", "--kill", "--json"));
     }
 
     private static void assertAlike(JsonNode alone, JsonNode swarm) {
