@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
@@ -152,15 +152,12 @@ final class TrainedCallsIT {
         }
     }
 
-    static Stream<String> models() {
-        return Stream.of(
-                        "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0",
-                        "hf.co/HuggingFaceTB/SmolLM2-1.7B-Instruct:Q8_0")
-                .limit(Program.EXHAUSTIVE ? 2 : 1);
-    }
-
     @ParameterizedTest
-    @MethodSource("models")
+    @ValueSource(
+            strings = {
+                "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0",
+                "hf.co/HuggingFaceTB/SmolLM2-1.7B-Instruct:Q8_0"
+            })
     void everyCallThatTheModelWritesComesBack(String model) throws IOException {
         PublishedModels.require(model);
         try (var program = new Program(directory).optimising();
