@@ -1,13 +1,14 @@
 package shoal.verticles.api.page;
 
 import io.vertx.core.Future;
+import io.vertx.core.Handler;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -70,57 +71,51 @@ public final class CopyRoutes {
 
     public void mount(Router router, PeerRoute peers, JsonBodies bodies) {
         var lobby = new TabLobby();
-        router.get(PATH)
-                .handler(request -> admit(
-                        request,
-                        copy -> metainfo(request, copy).onSuccess(file -> {
-                            ObjectNode json = Replies.object()
-                                    .put("magnet", file.magnetLink().toString())
-                                    .put("tabs", copy.hasTabs);
-                            request.response().putHeader("Cache-Control", "no-store");
-                            Replies.write(request, 200, copy.hasTabs ? peers.withIce(json) : json);
-                        })));
-        router.get(PATH + "/torrent")
-                .handler(request -> admit(
-                        request,
-                        copy -> metainfo(request, copy)
-                                .onSuccess(file -> FileResponses.sendBytes(
-                                        request.vertx(),
-                                        request.request(),
-                                        "application/x-bittorrent",
-                                        file.toTorrent()))));
-        router.get(PATH + "/file")
-                .handler(request -> admit(
-                        request,
-                        copy -> responses.sendFile(
-                                request.request(),
-                                copy.file.piecesRoot(),
-                                copy.file.size(),
-                                range -> locate(request, copy.file, range))));
-        router.get(PATH + "/tabs")
-                .handler(request -> admit(request, copy -> {
-                    lobby.enter(request, roomOf(copy));
-                    return Future.succeededFuture();
-                }));
+        router.get(PATH).handler(admitted((request, copy) -> invite(request, copy, peers)));
+        router.get(PATH + "/torrent").handler(admitted(this::sendTorrent));
+        router.get(PATH + "/file").handler(admitted(this::sendFile));
+        router.get(PATH + "/tabs").handler(admitted((request, copy) -> {
+            lobby.enter(request, roomOf(copy));
+            return Future.succeededFuture();
+        }));
         router.post(PATH + "/tabs")
-                .handler(request -> admit(
-                        request,
-                        copy -> bodies.read(request)
-                                .map(signal -> lobby.pass(roomOf(copy), signal))
-                                .onSuccess(passed -> Replies.write(
-                                        request, 200, Replies.object().put("passed", passed)))));
+                .handler(admitted((request, copy) -> bodies.read(request)
+                        .map(signal -> Replies.object().put("passed", lobby.pass(roomOf(copy), signal)))
+                        .onSuccess(json -> Replies.write(request, 200, json))));
     }
 
-    private void admit(RoutingContext request, Function<Copy, Future<?>> answer) {
-        pictures.whole(false)
-                .compose(
-                        swarm -> answer.apply(allowed(request, swarm.inventory().isPrivate()))
-                                .mapEmpty())
+    private Handler<RoutingContext> admitted(BiFunction<RoutingContext, Copy, Future<?>> answer) {
+        return request -> pictures.whole(false)
+                .map(swarm -> allowed(request, swarm.inventory().isPrivate()))
+                .compose(copy -> answer.apply(request, copy).mapEmpty())
                 .onFailure(request::fail);
     }
 
+    private Future<?> invite(RoutingContext request, Copy copy, PeerRoute peers) {
+        return metainfo(request, copy.file).onSuccess(file -> {
+            ObjectNode json =
+                    Replies.object().put("magnet", file.magnetLink().toString()).put("tabs", copy.hasTabs);
+            request.response().putHeader("Cache-Control", "no-store");
+            Replies.write(request, 200, copy.hasTabs ? peers.withIce(json) : json);
+        });
+    }
+
+    private Future<?> sendTorrent(RoutingContext request, Copy copy) {
+        return metainfo(request, copy.file)
+                .onSuccess(file -> FileResponses.sendBytes(
+                        request.vertx(), request.request(), "application/x-bittorrent", file.toTorrent()));
+    }
+
+    private Future<?> sendFile(RoutingContext request, Copy copy) {
+        return responses.sendFile(
+                request.request(),
+                copy.file.piecesRoot(),
+                copy.file.size(),
+                range -> locate(request, copy.file, range));
+    }
+
     private Copy allowed(RoutingContext request, boolean isPrivate) {
-        if (!PageFiles.hasWllama()) {
+        if (!PageFiles.HAS_WLLAMA) {
             throw ApiException.of(
                     501, "not_implemented", "this Shoal was built without wllama. Build it on a machine that has npm");
         }
@@ -171,11 +166,11 @@ public final class CopyRoutes {
     }
 
     /** Under the swarm's name for the file, so that every machine gives the same info-hash. */
-    private Future<Metainfo> metainfo(RoutingContext request, Copy copy) {
-        Function<Object, Future<Metainfo>> look = _ -> request.vertx()
-                .executeBlocking(() -> stored(copy.file).metainfo().plain().named(copy.file.name()), false);
-        return look.apply(copy)
-                .recover(_ -> fetch(request, copy.file, new Local.Part.Header()).compose(look::apply));
+    private Future<Metainfo> metainfo(RoutingContext request, Frame.FileEntry file) {
+        Supplier<Future<Metainfo>> look = () -> request.vertx()
+                .executeBlocking(() -> stored(file).metainfo().plain().named(file.name()), false);
+        return look.get()
+                .recover(_ -> fetch(request, file, new Local.Part.Header()).compose(_ -> look.get()));
     }
 
     private Future<Path> locate(RoutingContext request, Frame.FileEntry file, ByteRange range) {

@@ -38,16 +38,14 @@ public final class PageFiles {
             "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self' blob:; " // for wllama
                     + "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
+    /** A build takes it from npm, where that is installed. */
+    static final boolean HAS_WLLAMA = PageFiles.class.getResource("/page/lib/wllama/wllama.wasm") != null;
+
     private final Supplier<List<String>> sources;
 
     /** @param sources where else the page may connect at present, as sources of a security policy */
     public PageFiles(Supplier<List<String>> sources) {
         this.sources = sources;
-    }
-
-    /** A build takes it from npm, where that is installed. */
-    static boolean hasWllama() {
-        return PageFiles.class.getResource("/page/lib/wllama/wllama.wasm") != null;
     }
 
     public void mount(Router router) {
