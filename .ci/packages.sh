@@ -2,15 +2,12 @@
 # Makes the packages, and uses each in a clean Debian root that has no Java and no network, as another user.
 # It needs root, mmdebstrap, buildah and qemu-user; .ci/run installs them.
 # It packs shoal.jar as it is, which must have the kernels for arm64 too.
-# packages.sh --make FOLDER only makes them, and the root in that folder; packages.sh FOLDER then tries what is there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dist=$PWD/target/dist
-only_make=false
-if [ "${1:-}" = --make ]; then only_make=true && shift; fi
-scratch=${1:-$(mktemp -d)}
+scratch=$(mktemp -d)
 chmod 755 "$scratch"
-$only_make || trap 'rm -rf --one-file-system "$scratch"' EXIT
+trap 'rm -rf --one-file-system "$scratch"' EXIT
 root=$scratch/root
 
 fail() { printf 'packages: %s\n' "$*" >&2; exit 1; }
@@ -30,7 +27,7 @@ expect() { # WHAT PATTERN COMMAND…: the command must succeed, and its output m
 }
 
 told_story='Once upon a time.*one process gives exactly the same'
-small_demo='demo --tokens 24 --nodes 1 --shards 1' # DemoIT runs the whole one, with the same jar.
+small_demo='demo --tokens 24 --nodes 1 --shards 1' # The archive runs the whole one, and all packages hold the same files.
 # The role ends with its standard input, which closes when the script does.
 until_ready='until_ready() { coproc role { shoal "$@" --events --exit-with-stdin; }; grep -q ready <&"${role[0]}"; }'
 # With AOTMode=on, a JVM ends if it cannot use its AOT cache.
@@ -38,23 +35,14 @@ strict='JAVA_TOOL_OPTIONS=-XX:AOTMode=on'
 
 # No registry need answer: the image's base is the same clean root, made from Debian's packages.
 export CONTAINERS_STORAGE_CONF=$scratch/storage.conf BUILDAH_ISOLATION=chroot SHOAL_BASE_IMAGE=localhost/debian
+printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$scratch" "$scratch" >"$CONTAINERS_STORAGE_CONF"
+mmdebstrap --quiet --variant=essential --include=passwd "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"
+base=$(buildah from scratch)
+buildah copy --quiet "$base" "$root" /
+buildah commit --quiet --rm "$base" $SHOAL_BASE_IMAGE >/dev/null
+inside root '! command -v java && useradd --create-home ann' || fail "the clean root is not as expected"
 
-make() {
-  find "$scratch" -mindepth 1 -maxdepth 1 -exec rm -rf --one-file-system {} +
-  printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$scratch" "$scratch" >"$CONTAINERS_STORAGE_CONF"
-  mmdebstrap --quiet --variant=essential --include=passwd "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"
-  base=$(buildah from scratch)
-  buildah copy --quiet "$base" "$root" /
-  buildah commit --quiet --rm "$base" $SHOAL_BASE_IMAGE >/dev/null
-  inside root '! command -v java && useradd --create-home ann' || fail "the clean root is not as expected"
-  # The rehearsals for the AOT caches must not meet the swarms of tests that run meanwhile.
-  unshare --net sh -c 'ip link set lo up && exec ./shoal package --quick --as-built'
-  touch "$scratch/made"
-}
-
-[ -f "$scratch/made" ] || make
-! $only_make || exit 0
-
+./shoal package --quick --as-built
 expect "the checksums are right" 'deb: OK' env -C "$dist" sha256sum --check SHA256SUMS
 expect "the formula names the archive's checksum" "$(sha256sum <"$dist"/*.tar.xz | cut -d ' ' -f 1)" cat "$dist/shoal.rb"
 expect "the jar has kernels for x86-64 and arm64" ' 2 files' unzip -l "$dist"/*.jar 'native/linux-*/libshoal.so'
@@ -62,7 +50,7 @@ expect "the jar has kernels for x86-64 and arm64" ' 2 files' unzip -l "$dist"/*.
 mkdir "$root/opt/my programs"
 tar -xf "$dist"/*.tar.xz -C "$root/opt/my programs"
 ln -s "/opt/my programs/shoal/bin/shoal" "$root/usr/bin/unpacked"
-expect "archive: demo" "$told_story" inside ann "$strict unpacked $small_demo && [ ! -e ~/.shoal ]"
+expect "archive: demo" "$told_story" inside ann "$strict unpacked demo --tokens 24 && [ ! -e ~/.shoal ]"
 expect "archive: nothing but the version is printed" '^shoal [0-9][^ ]*$' inside ann 'unpacked --version'
 expect "archive: the AOT caches load with a terabyte of memory" 'files, 0 bytes.*"tokens"' inside ann \
   "export $strict' -XX:MaxRAM=1t -Xms64m'; unpacked ls; unpacked generate --prompt 'Once upon' --tokens 1 --json"

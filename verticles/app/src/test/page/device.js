@@ -2,9 +2,12 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { copyFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
+import { basename } from "node:path";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
+import { shoal } from "./swarm.js";
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
 
@@ -149,9 +152,11 @@ async function damageStorage() {
 /**
  * @param {Browser} browser
  * @param {string} address
- * @param {string} model a tiny one that continues stories
+ * @param {string} file of a tiny model in the swarm, which continues stories
  */
-export function testMishaps(browser, address, model) {
+export function testMishaps(browser, address, file) {
+  const model = basename(file);
+
   test("a device is offered only what it can hold, is told when its storage is full, and hands its copy on", async () => {
     const first = () => Object.defineProperty(navigator, "deviceMemory", { value: 0.25 });
     const device = await Device.open(browser, address, { first });
@@ -239,5 +244,19 @@ export function testMishaps(browser, address, model) {
     await reply.locator(".answer", { hasText: /girl|boy|little/ }).waitFor();
     await reply.getByText(/The system paused this tab meanwhile/).waitFor();
     await second.close();
+  });
+
+  test("a copy stays whole when the swarm gets its file again under another name", async () => {
+    const device = await Device.open(browser, address);
+    await device.keep(model);
+    await copyFile(file, "renamed.gguf");
+    assert.deepEqual(await once(shoal("rm", model), "exit"), [0, null]);
+    assert.deepEqual(await once(shoal("pull", "./renamed.gguf"), "exit"), [0, null]);
+    const invited = device.page.waitForResponse(/copies\/\w+$/);
+    await device.page.reload();
+    assert.match((await (await invited).json()).magnet, /renamed/);
+    await device.page.evaluate(() => navigator.locks.request("shoal-copy", () => {})); // The copy has been verified.
+    assert.match(String(await device.page.locator("#keep").textContent()), /answers on this device when no machine/);
+    await device.close();
   });
 }

@@ -59,7 +59,7 @@ test("an answer goes on through the coordinator's death", async () => {
   await page.locator("#summary", { hasText: "attic coordinates" }).waitFor();
 });
 
-testMishaps(browser, address, basename(tiny));
+testMishaps(browser, address, tiny);
 
 test("a phone goes on alone in mid-answer, and opens without a network", async () => {
   const phone = await Device.open(browser, address, PHONE);

@@ -36,7 +36,7 @@ export const copyNews = new EventTarget();
 export const keptModel = () => (copy?.state === "whole" ? copy.model : undefined);
 
 /** The name of the copy in shoal-peer's storage. */
-export const keptHash = () => copy?.magnet?.match(/btmh:1220(\w{40})/)?.[1];
+export const keptHash = (magnet = copy?.magnet) => magnet?.match(/btmh:1220(\w{40})/)?.[1];
 
 /** @param {Copy | undefined} next */
 export function noteCopy(next) {

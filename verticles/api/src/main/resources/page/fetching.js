@@ -1,7 +1,7 @@
 // Brings the model that this device keeps, and then hands it on to other tabs while the page is open.
 
 import { ask, credentials, insist, Refusal, reasonOf } from "./api.js";
-import { amendCopy, copy, copyNews, inTurn, noteLoss, onWanted, withPieces } from "./copy.js";
+import { amendCopy, copy, copyNews, inTurn, keptHash, noteLoss, onWanted, withPieces } from "./copy.js";
 import { iceOptions } from "./ice.js";
 import { meetTabs } from "./lobby.js";
 import { keepShell } from "./shell.js";
@@ -42,11 +42,17 @@ const ended = (signal) =>
  * @param {AbortSignal} signal
  * @param {(swarm: P2PSwarm, isWhole: boolean, met: Promise<unknown>) => Promise<unknown>} work
  */
-async function inSwarm({ model }, signal, work) {
+async function inSwarm({ model, state }, signal, work) {
   const path = `v1/shoal/copies/${model.meta?.digest}`;
   /** @returns {Promise<Invitation>} */
   const invite = async () => (await ask(path, signal)).json();
   const invitation = await invite();
+  const only = keptHash();
+  // The same file under another name has another info-hash, and so another place in the storage.
+  if (only && only !== keptHash(invitation.magnet)) {
+    if (state === "whole") throw new Refusal("the swarm has this model under another name");
+    await (await import("./peer/index.js")).clearStorage({ only });
+  }
   const torrent = await (await ask(`${path}/torrent`, signal)).arrayBuffer();
   signal.throwIfAborted();
   amendCopy({ magnet: invitation.magnet });
@@ -156,7 +162,7 @@ async function handOn(wanted, signal) {
   try {
     await inSwarm(wanted, signal, async (swarm, isWhole) => (isWhole ? ended(signal) : noteLoss(swarm)));
   } catch (failure) {
-    // The swarm may have dropped the model, which the device keeps all the same.
+    // The swarm may have dropped or renamed the model, which the device keeps all the same.
     if (failure instanceof Refusal)
       await withPieces(wanted.magnet ?? "", { signal }, async (swarm, isWhole) => isWhole || noteLoss(swarm));
   }
