@@ -27,7 +27,7 @@ expect() { # WHAT PATTERN COMMAND…: the command must succeed, and its output m
 }
 
 told_story='Once upon a time.*one process gives exactly the same'
-small_demo='demo --tokens 24 --nodes 1 --shards 1' # The archive runs the whole one, and all packages hold the same files.
+small_demo='demo --tokens 24 --nodes 1 --shards 1' # DemoIT runs the whole one, with the same jar.
 # The role ends with its standard input, which closes when the script does.
 until_ready='until_ready() { coproc role { shoal "$@" --events --exit-with-stdin; }; grep -q ready <&"${role[0]}"; }'
 # With AOTMode=on, a JVM ends if it cannot use its AOT cache.
@@ -50,7 +50,7 @@ expect "the jar has kernels for x86-64 and arm64" ' 2 files' unzip -l "$dist"/*.
 mkdir "$root/opt/my programs"
 tar -xf "$dist"/*.tar.xz -C "$root/opt/my programs"
 ln -s "/opt/my programs/shoal/bin/shoal" "$root/usr/bin/unpacked"
-expect "archive: demo" "$told_story" inside ann "$strict unpacked demo --tokens 24 && [ ! -e ~/.shoal ]"
+expect "archive: demo" "$told_story" inside ann "$strict unpacked $small_demo && [ ! -e ~/.shoal ]"
 expect "archive: nothing but the version is printed" '^shoal [0-9][^ ]*$' inside ann 'unpacked --version'
 expect "archive: the AOT caches load with a terabyte of memory" 'files, 0 bytes.*"tokens"' inside ann \
   "export $strict' -XX:MaxRAM=1t -Xms64m'; unpacked ls; unpacked generate --prompt 'Once upon' --tokens 1 --json"
