@@ -111,9 +111,9 @@ export const insist = (signal, attempt) =>
  * @param {string} path
  * @returns {Promise<T | undefined>} undefined where the server lacks the route, as a role's process does
  */
-export async function lookUp(path) {
+export async function lookUp(path, millis = LOOK_UP_MILLIS) {
   try {
-    return unknownRoutes.has(path) ? undefined : await (await ask(path, AbortSignal.timeout(LOOK_UP_MILLIS))).json();
+    return unknownRoutes.has(path) ? undefined : await (await ask(path, AbortSignal.timeout(millis))).json();
   } catch (failure) {
     if (!(failure instanceof Refusal && failure.status === 404)) throw failure;
     unknownRoutes.add(path);

@@ -12,6 +12,9 @@ import { me } from "./person.js";
  * @typedef {{status?: string, completed?: number, total?: number}} Progress
  */
 
+/** The machines measure their speed for the first look at the catalogue, which takes long on a busy one. */
+const SURVEY_MILLIS = 120_000;
+
 const dialog = byId("models-dialog", HTMLDialogElement);
 const form = byId("pull", HTMLFormElement);
 const field = byId("pull-name", HTMLInputElement);
@@ -63,7 +66,7 @@ export class Library {
     this.#refresh();
     const status = byId("catalogue-status", HTMLElement);
     status.textContent = this.#catalogue.length ? "" : "Finding out which models fit on these machines …";
-    lookUp("v1/shoal/catalogue").then(
+    lookUp("v1/shoal/catalogue", SURVEY_MILLIS).then(
       (found) => {
         const offers = /** @type {{models: Offer[]} | undefined} */ (found)?.models ?? [];
         // Those that fit come first already. The smallest of them cannot chat, which is what this page is for.
