@@ -17,7 +17,7 @@ for package in g++ ocl-icd-libopencl1 pocl-opencl-icd gcc-aarch64-linux-gnu libc
   openssh-server python3-libtorrent nginx-light aria2 rsync shellcheck chromium miniupnpd-nftables nftables iproute2 \
   conntrack curl python3-venv transmission-cli coturn buildah mmdebstrap xz-utils unzip python3-pil webp libjpeg-turbo-progs \
   systemd bochs bochs-term bochsbios vgabios oclgrind firefox-esr webkit2gtk-driver xvfb \
-  libnss3-tools libcap2 libdbus-1-3 libexpat1; do
+  chromium-headless-shell libnss3-tools libcap2 libdbus-1-3 libexpat1; do
   dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then

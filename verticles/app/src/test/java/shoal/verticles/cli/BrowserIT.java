@@ -60,7 +60,7 @@ final class BrowserIT {
     }
 
     private void run(String script, String... arguments) throws Exception {
-        Path chromium = BrowserPrograms.chromium();
+        Path chromium = BrowserPrograms.headlessShell();
         var command = new ArrayList<>(BrowserPrograms.offline(
                 BrowserPrograms.node(),
                 "--test-reporter=dot", // A failure's message then begins with what has failed.

@@ -21,6 +21,12 @@ public final class BrowserPrograms {
         return chromium;
     }
 
+    /** Chromium without its tab strip and toolbars, which it would otherwise draw for each window. The whole one stands in. */
+    static Path headlessShell() {
+        Path shell = Path.of("/usr/bin/chromium-headless-shell");
+        return System.getenv("SHOAL_CHROMIUM") == null && Files.isExecutable(shell) ? shell : chromium();
+    }
+
     /** Installs the packages of {@link #SOURCES}, and returns Node 22 or later: the one of .ci/run, or else that in the PATH. */
     public static String node() throws IOException, InterruptedException {
         ClientPrograms.installNpm(SOURCES);

@@ -28,6 +28,8 @@ import shoal.verticles.cli.files.Models;
 final class PageIT {
     private static final List<String> NODE = List.of("node");
 
+    private Path chromium = BrowserPrograms.headlessShell();
+
     @Test
     void aUserChatsAndWatchesTheSwarm(@TempDir Path directory) throws Exception {
         PublishedModels.requireSmol();
@@ -48,7 +50,6 @@ final class PageIT {
     @Test
     @Tag("slow")
     void anAnswerGoesOnAtAnotherMachineAndThenOnTheDevice(@TempDir Path directory) throws Exception {
-
         run(BrowserPrograms.offline("node"), "failover.test.js", directory, PublishedModels.smallSmol(), Program.MODEL);
     }
 
@@ -58,6 +59,7 @@ final class PageIT {
         for (String program : List.of("firefox-esr", "WebKitWebDriver", "Xvfb")) {
             assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is missing; run .ci/install.sh");
         }
+        chromium = BrowserPrograms.chromium(); // Only the whole browser tells whether the page can be installed.
         run(BrowserPrograms.offline("node"), "people.test.js", directory, PublishedModels.smallSmol());
     }
 
@@ -73,8 +75,7 @@ final class PageIT {
         run(NODE, "phone.test.js", directory, Program.REPOSITORY.resolve("verticles/api/target/classes/page"));
     }
 
-    private static void run(List<String> node, String script, Path directory, Path... inputs) throws Exception {
-        Path chromium = BrowserPrograms.chromium();
+    private void run(List<String> node, String script, Path directory, Path... inputs) throws Exception {
         Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
         var command = new ArrayList<>(node);

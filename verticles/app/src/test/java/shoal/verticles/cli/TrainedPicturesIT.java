@@ -91,7 +91,7 @@ final class TrainedPicturesIT {
                         "node",
                         "--test-reporter=tap",
                         sources.resolve("pictures.test.js").toString(),
-                        BrowserPrograms.chromium().toString(),
+                        BrowserPrograms.headlessShell().toString(),
                         JoinIT.api(machine),
                         TwoMachines.trained("").toString()));
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
