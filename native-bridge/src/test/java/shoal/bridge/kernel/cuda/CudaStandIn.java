@@ -57,9 +57,10 @@ public final class CudaStandIn {
         assumeTrue(code == 0, "no C++ compiler here to make the stand-in library with");
     }
 
-    /** Kernels on the stand-in; the caller closes them. What was compiled is kept in target until its source changes. */
+    /** Kernels on the stand-in; the caller closes them. What was compiled is kept in the user's cache until its source changes. */
     public static DeviceKernels open() throws Exception {
-        Path directory = Path.of("target", "cuda-stand-in", version()).toAbsolutePath();
+        String cache = System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache");
+        Path directory = Path.of(cache, "shoal-tests", "cuda-stand-in", version());
         Path lock = Files.createDirectories(directory).resolve("lock");
         // Another test JVM may be making the same libraries.
         try (var channel = FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
