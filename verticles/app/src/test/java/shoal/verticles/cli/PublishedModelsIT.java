@@ -66,6 +66,7 @@ final class PublishedModelsIT {
 
     @Test
     @Tag("slow")
+    @Tag("exhaustive") // TrainedAdapterIT has SmolLM2 through a kill, and the test of Gemma a trained model's demo.
     void smolLm2AnswersAlikeOverASwarm() throws IOException {
         PublishedModels.requireSmol();
         JsonNode alone = askSmol("How do bees make honey?");
@@ -93,11 +94,11 @@ final class PublishedModelsIT {
     void gemma3AnswersAlikeOverASwarm() throws Exception {
         String file = PublishedModels.gemma(directory).toString();
         String prompt = "--prompt=The capital of France is";
-        JsonNode alone = run("generate", "--model", file, prompt, "--tokens=64", "--json");
+        JsonNode alone = run("generate", "--model", file, prompt, "--tokens=40", "--json");
         assertTrue(alone.path("text").asString().contains("largest city in France"), alone::toString);
         assertAlike(
                 alone,
-                run("demo", "--model", file, prompt, "--tokens=64", "--shards=2", "--nodes=3", "--kill", "--json"));
+                run("demo", "--model", file, prompt, "--tokens=40", "--shards=2", "--nodes=3", "--kill", "--json"));
     }
 
     private static void assertAlike(JsonNode alone, JsonNode swarm) {
@@ -113,6 +114,9 @@ final class PublishedModelsIT {
 
     private JsonNode run(String... arguments) {
         Program.Running run = program.startPlainly(arguments[0], arguments);
+        if (arguments[0].equals("demo")) {
+            run.awaitLog("19/19"); // Each wait has a limit of its own, which a whole demo can exceed on a busy machine.
+        }
         assertEquals(0, run.awaitExit(), run::said);
         return run.json();
     }

@@ -47,8 +47,8 @@ import tools.jackson.databind.node.ObjectNode;
 @Tag("slow")
 final class RecentFamiliesIT {
     private static final int STREAMS = 3;
-    private static final int TOKENS = 2000;
-    private static final int IMAGE_TOKENS = 600;
+    private static final int TOKENS = Program.EXHAUSTIVE ? 2000 : 1400;
+    private static final int IMAGE_TOKENS = Program.EXHAUSTIVE ? 600 : 400;
 
     /** Each event has three lines. After so many, the answers are well past their first checkpoint. */
     private static final int LINES_BEFORE_A_LOSS = 3 * STREAMS * 400;
@@ -130,7 +130,8 @@ final class RecentFamiliesIT {
                 }
                 Endpoint door =
                         RunningNote.read(directory.resolve(name)).orElseThrow().quic();
-                for (JsonNode prompt : model.path("prompts")) {
+                // HybridFamiliesTest holds each family to all prompts. The second is the longest.
+                for (JsonNode prompt : Program.EXHAUSTIVE ? model.path("prompts") : List.of(model.at("/prompts/1"))) {
                     List<Integer> expected = prompt.at("/exact/greedy")
                             .valueStream()
                             .map(JsonNode::asInt)

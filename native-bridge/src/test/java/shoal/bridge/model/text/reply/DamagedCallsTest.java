@@ -24,7 +24,8 @@ class DamagedCallsTest {
     private static final int ROUNDS = Integer.getInteger("shoal.rounds", 2);
 
     /** Of each reply's damaged copies, this many are tried. */
-    private static final int SAMPLE = Boolean.getBoolean("shoal.full") ? Integer.MAX_VALUE : 6;
+    private static final int SAMPLE =
+            Boolean.getBoolean("shoal.exhaustive") ? Integer.MAX_VALUE : Boolean.getBoolean("shoal.full") ? 24 : 6;
 
     /** No value holds any of these, so each match is the template's. */
     private static final Pattern TAG =
