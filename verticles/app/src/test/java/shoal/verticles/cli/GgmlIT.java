@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.kernel.ggml.Ggml;
 import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.verticles.TinyModels;
@@ -68,14 +68,8 @@ class GgmlIT {
                 directory.resolve("cache" + program.running().size()).toString());
     }
 
-    /** The unit tests have mixtures on ggml too, with random weights. */
-    static Stream<String> trainedModels() {
-        return Stream.of(PublishedModels.SMOL + ":Q8_0", "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0")
-                .limit(Program.EXHAUSTIVE ? 2 : 1);
-    }
-
     @ParameterizedTest
-    @MethodSource("trainedModels")
+    @ValueSource(strings = {PublishedModels.SMOL + ":Q8_0", "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0"})
     void aTrainedModelCountsOnThroughAKill(String name) throws Exception {
         PublishedModels.require(name);
         var desk = machine(

@@ -53,7 +53,7 @@ final class PublishedModelsIT {
                             .newEncoder()
                             .canEncode(question),
                     "the locale cannot pass this question; set LC_ALL=C.UTF-8");
-            JsonNode answer = askSmol(question);
+            JsonNode answer = askSmol(question, 96);
             assertEquals(reference.path("prompt_tokens"), answer.path("prompt_tokens"));
             List<JsonNode> expected = reference.path("tokens").valueStream().toList();
             // transformers lists the token that ends an answer, and Shoal does not.
@@ -66,12 +66,21 @@ final class PublishedModelsIT {
 
     @Test
     @Tag("slow")
-    @Tag("exhaustive") // TrainedAdapterIT has SmolLM2 through a kill, and the test of Gemma a trained model's demo.
     void smolLm2AnswersAlikeOverASwarm() throws IOException {
         PublishedModels.requireSmol();
-        JsonNode alone = askSmol("How do bees make honey?");
+        JsonNode alone = askSmol("How do bees make honey?", 40);
         assertTrue(alone.path("text").asString().contains("nectar"), alone::toString);
-        assertAlike(alone, run("demo", "--model", PublishedModels.SMOL, "--shards=2", "--nodes=3", "--kill", "--json"));
+        assertAlike(
+                alone,
+                run(
+                        "demo",
+                        "--model",
+                        PublishedModels.SMOL,
+                        "--tokens=40",
+                        "--shards=2",
+                        "--nodes=3",
+                        "--kill",
+                        "--json"));
     }
 
     @ParameterizedTest
@@ -107,16 +116,20 @@ final class PublishedModelsIT {
         assertEquals(alone.path("tokens"), swarm.path("tokens"));
     }
 
-    private JsonNode askSmol(String question) {
+    private JsonNode askSmol(String question, int tokens) {
         return run(
-                "generate", "--model", PublishedModels.SMOL, "--chat", "--prompt", question, "--tokens=96", "--json");
+                "generate",
+                "--model",
+                PublishedModels.SMOL,
+                "--chat",
+                "--prompt",
+                question,
+                "--tokens=" + tokens,
+                "--json");
     }
 
     private JsonNode run(String... arguments) {
         Program.Running run = program.startPlainly(arguments[0], arguments);
-        if (arguments[0].equals("demo")) {
-            run.awaitLog("19/19"); // Each wait has a limit of its own, which a whole demo can exceed on a busy machine.
-        }
         assertEquals(0, run.awaitExit(), run::said);
         return run.json();
     }
