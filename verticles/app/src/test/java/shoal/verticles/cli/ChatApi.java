@@ -73,7 +73,7 @@ enum ChatApi {
                     response.statusCode(),
                     () -> String.join("\n", response.body().toList()));
             response.body()
-                    .map(line -> line.replaceFirst("^data: ", ""))
+                    .map(line -> line.replaceFirst("^(data:)? +", "")) // Spaces keep a slow stream of JSON lines alive.
                     .filter(line -> line.startsWith("{"))
                     .map(Program.JSON::readTree)
                     .forEach(event -> {
