@@ -624,7 +624,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
         int places = MAX_RUNNING_ANNOUNCEMENTS - republisher.runningCount();
         for (Hash256 key : republisher.takeDue(nowNanos, places)) {
-            keepOwn(key);
+            if (republisher.takeSigning(key, nowNanos)) {
+                keepOwn(key);
+            }
             advance(start(key, new Tell(key)), new Lookup.Start());
         }
     }
@@ -678,7 +680,11 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private void stored(@Nullable Telling telling, boolean kept) {
         if (telling != null) {
             telling.open--;
-            telling.kept += kept ? 1 : 0;
+            if (kept) {
+                telling.kept++;
+            } else {
+                republisher.refused(telling.key);
+            }
             if (telling.open == 0) {
                 told(telling);
             }

@@ -17,12 +17,16 @@ final class Republisher {
     static final long INTERVAL_NANOS = 1200 * 1_000_000_000L;
     static final long YOUNG_INTERVAL_NANOS = 60 * 1_000_000_000L;
 
+    /** A home's network stays young, and a new signature costs each holder milliseconds of an event loop. So one serves this long. */
+    static final long SIGNATURE_NANOS = INTERVAL_NANOS / 2;
+
     /** This exceeds any node's number of shards, so passing it is a bug. */
     static final int MAX_KEYS = RecordStore.MAX_PER_PROVIDER;
 
     private static final class Entry {
         final byte[] payload;
         long dueNanos;
+        long signingDueNanos = Long.MIN_VALUE;
         boolean running;
 
         Entry(byte[] payload, long dueNanos) {
@@ -59,7 +63,28 @@ final class Republisher {
     }
 
     void allDue(long nowNanos) {
-        entries.values().forEach(entry -> entry.dueNanos = nowNanos);
+        for (Entry entry : entries.values()) {
+            entry.dueNanos = nowNanos;
+            entry.signingDueNanos = nowNanos;
+        }
+    }
+
+    /** Says whether the key's record must be signed again, which the caller then does. */
+    boolean takeSigning(Hash256 key, long nowNanos) {
+        Entry entry = entries.get(key);
+        if (entry == null || entry.signingDueNanos > nowNanos) {
+            return false;
+        }
+        entry.signingDueNanos = nowNanos + SIGNATURE_NANOS;
+        return true;
+    }
+
+    /** A holder may have a record from before our restart, which only one with a later date replaces. */
+    void refused(Hash256 key) {
+        Entry entry = entries.get(key);
+        if (entry != null) {
+            entry.signingDueNanos = Long.MIN_VALUE;
+        }
     }
 
     /** Takes up to max keys that are due; they rest until {@link #told}. */

@@ -297,6 +297,40 @@ class DhtSimTest {
         assertEquals(Set.of(again.id), other.found(query));
     }
 
+    @Test
+    void inAHomeOneSignatureServesForTenMinutes() {
+        var world = DhtWorld.of(1, 0);
+        List<DhtWorld.Node> nodes = world.swarm(4, Duration.ofSeconds(1));
+        Hash256 key = world.hash("key", 0);
+        DhtWorld.Node provider = nodes.get(1).announce(key);
+        world.simulation.runFor(Duration.ofMinutes(69));
+        assertEquals(7, provider.signatures);
+        provider.die();
+        long query = nodes.get(2).find(key);
+        world.await(nodes.get(2), query);
+        assertEquals(Set.of(provider.id), nodes.get(2).found(query));
+    }
+
+    /** Each record is dated a second after the one before, so the last of many lies in the future. */
+    @Test
+    void aRestartedNodeSignsAgainUntilItsRecordIsTheNewest() {
+        var world = DhtWorld.of(1, 0);
+        List<DhtWorld.Node> nodes = world.swarm(4, Duration.ofSeconds(1));
+        for (int i = 0; i <= 40; i++) {
+            nodes.get(1).announce(world.hash("key", i));
+        }
+        world.simulation.runFor(Duration.ofSeconds(10));
+        nodes.get(1).die();
+        Hash256 last = world.hash("key", 40);
+        DhtWorld.Node again = world.node(nodes.get(1).id.hash(), null)
+                .bootstrap(nodes.getFirst())
+                .announce(last);
+        world.simulation.runFor(Duration.ofSeconds(10));
+        assertEquals(0, again.announced.get(last));
+        world.simulation.runFor(Duration.ofSeconds(70));
+        assertEquals(3, again.announced.get(last));
+    }
+
     /** Another node answers at the address: that contact has failed, and no answer of it counts. */
     @Test
     void whoAnswersInAnothersPlaceIsNotBelieved() {

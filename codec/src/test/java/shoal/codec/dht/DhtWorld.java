@@ -44,6 +44,7 @@ final class DhtWorld {
         final List<String> joinEvents = new ArrayList<>();
         Function<Question, Frame> lie;
         long asked;
+        int signatures;
         long askedForProviders;
         private boolean asleep;
         private long sleptNanos;
@@ -58,7 +59,10 @@ final class DhtWorld {
                     List.of(endpoint),
                     EPOCH,
                     simulation.random("node", count),
-                    signer == null ? DhtWorld::pretend : signer,
+                    record -> {
+                        signatures++;
+                        return signer == null ? pretend(record) : signer.apply(record);
+                    },
                     authentic);
             machine = simulation.drive(
                     new Machine<Dht.Input, Dht.Effect>() {
