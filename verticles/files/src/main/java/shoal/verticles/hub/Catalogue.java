@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ToIntFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -30,6 +31,9 @@ public final class Catalogue {
     private static final Pattern SHORT_NAME =
             Pattern.compile("[a-z][\\w.-]{0,63}(:[\\w.-]{0,63})?(?<!\\.gguf|\\.safetensors)");
     private static final List<Entry> ENTRIES = rows(false).map(Catalogue::entry).toList();
+
+    /** Each request is compared with every entry, on an event loop. */
+    private static final Map<String, String> MODEL_OF_SOURCE = new ConcurrentHashMap<>();
 
     /** Names that scripts may have. They are offered no more, since their files have the old form of deepseek2. */
     private static final Map<String, String> RETIRED = Map.of(
@@ -80,7 +84,8 @@ public final class Catalogue {
 
         /** Those who quantise a model may put its publisher before its name. */
         private boolean isAt(String address) {
-            String model = lower(source).replaceAll(".*/" + PUBLISHER + "|(-gguf)?(:.*)?$", "");
+            String model = MODEL_OF_SOURCE.computeIfAbsent(
+                    source, _ -> lower(source).replaceAll(".*/" + PUBLISHER + "|(-gguf)?(:.*)?$", ""));
             return address.contains(model)
                     && Pattern.compile("(^|[/\\\\])" + PUBLISHER + Pattern.quote(model) + "(-gguf)?($|[:/]|" + FILE_END
                                     + ")")
