@@ -152,6 +152,7 @@ public final class Cluster {
         config.getJetConfig().setEnabled(false);
         // Nothing reads the metrics that it would gather every second.
         config.getMetricsConfig().setEnabled(false);
+        config.setProperty("hazelcast.health.monitoring.level", "OFF");
         config.setProperty("hazelcast.slow.operation.detector.enabled", "false");
         config.getMemberAttributeConfig()
                 .setAttribute("__vertx.nodeId", UUID.randomUUID().toString());
