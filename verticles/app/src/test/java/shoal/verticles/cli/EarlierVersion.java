@@ -6,11 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A version whose programs and stores must go on working. Its jar is built from the history once, into the user's cache. */
+/** A version whose programs and stores must go on working. Its own script builds it from the history once, into the user's cache. */
 record EarlierVersion(Path checkout) {
     /** It has profiles only, and speaks {@code shoal/1}. */
     static final String FIRST = "4bd239e";
@@ -18,31 +17,31 @@ record EarlierVersion(Path checkout) {
     /** It has {@code up} and {@code join} too, and speaks {@code shoal/2}. */
     static final String SECOND = "4afac4a9";
 
+    /** No optimising compiler, as in {@link Program#command}, and AOT caches that serve on any processor (JDK-8388703). */
+    private static final String QUICK_JVM =
+            "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching";
+
     static EarlierVersion of(String revision) throws IOException, InterruptedException {
         Path checkout = Files.createDirectories(PublishedModels.cache().resolve("shoal-" + revision));
-        Path jar = checkout.resolve("finished.jar");
-        if (!Files.exists(jar)) {
+        Path built = checkout.resolve("built");
+        if (!Files.exists(built)) {
             Path log = checkout.resolve("build.log");
             Path archive = checkout.resolve("sources.tar");
             assumeTrue(
                     run(Program.REPOSITORY, log, "git", "archive", "--output", archive.toString(), revision) == 0,
                     "this clone lacks " + revision);
             assertEquals(0, run(checkout, log, "tar", "-xf", archive.toString()));
-            // Its tests and native kernels would take most of the build's time. It computes the same bits in Java.
+            // Its tests and its CUDA kernels would take most of the build's time.
             try (Stream<Path> all = Files.walk(checkout)) {
                 for (Path unneeded : all.filter(path -> checkout.relativize(path)
                                 .toString()
-                                .matches(".*src.(test.java.*\\.java|main.*build\\.sh)"))
+                                .matches(".*src.(test.java.*\\.java|main.kernels.build\\.sh)"))
                         .toList()) {
                     Files.delete(unneeded);
                 }
             }
-            String module = Files.exists(checkout.resolve("verticles/app")) ? "verticles/app" : "verticles";
-            assertEquals(
-                    0,
-                    run(checkout, log, "mvn", "-q", "-B", "-DskipTests", "-pl", module, "-am", "package"),
-                    "see " + log);
-            Files.move(checkout.resolve("shoal.jar"), jar, StandardCopyOption.ATOMIC_MOVE);
+            assertEquals(0, run(checkout, log, "env", QUICK_JVM, "OPTIMISE=-O1", "./shoal", "build"), "see " + log);
+            Files.createFile(built);
         }
         return new EarlierVersion(checkout);
     }
@@ -51,9 +50,11 @@ record EarlierVersion(Path checkout) {
     List<String> command(String... arguments) {
         return Stream.concat(
                         Stream.of(
+                                "env",
+                                QUICK_JVM,
                                 Program.command("node").getFirst(),
                                 "-jar",
-                                checkout.resolve("finished.jar").toString()),
+                                checkout.resolve("shoal.jar").toString()),
                         Stream.of(arguments))
                 .toList();
     }
