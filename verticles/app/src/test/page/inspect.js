@@ -13,7 +13,7 @@ export async function inspect(page, name) {
   await page.screenshot({ path: `${repository}/target/page/${name}.png` });
   await page.evaluate(`window.axe || (() => {${axe.source}})(), null`);
   const violations = await page.evaluate(
-    "axe.run().then((all) => all.violations.map((one) => one.id + one.nodes[0].html))",
+    "axe.run({ resultTypes: ['violations'] }).then((all) => all.violations.map((one) => one.id + one.nodes[0].html))",
   );
   assert.deepEqual(violations, []);
 }

@@ -52,6 +52,7 @@ class GgmlIT {
         assumeTrue(Files.isDirectory(GGML), "ggml is missing; .ci/ggml.sh installs it");
         program = new Program(directory);
         program.environment(GgmlFiles.VARIABLE, GGML.toString());
+        program.environment("OCL_ICD_VENDORS", directory.toString()); // The doctor would compile kernels for PoCL too.
         forgetTrials();
     }
 

@@ -183,23 +183,23 @@ final class SeveralModelsIT {
                         .resolve("shared");
     }
 
-    private void awaitListed(String door, Set<String> names) throws IOException, InterruptedException {
-        long until = System.nanoTime() + BOUND.toNanos();
-        Set<String> ready = Set.of();
-        while (!ready.equals(names)) {
-            assertTrue(System.nanoTime() < until, "listed are " + ready);
-            HttpRequest ask = HttpRequest.newBuilder(URI.create(door + "/models"))
-                    .timeout(BOUND)
-                    .build();
-            ready = new HashSet<>();
-            for (JsonNode each : JSON.readTree(
-                            http.send(ask, HttpResponse.BodyHandlers.ofString()).body())
-                    .path("data")) {
-                if (each.path("ready").asBoolean()) {
-                    ready.add(each.path("id").asString());
-                }
-            }
-        }
+    private void awaitListed(String door, Set<String> names) throws Exception {
+        HttpRequest ask = HttpRequest.newBuilder(URI.create(door + "/models"))
+                .timeout(BOUND)
+                .build();
+        var ready = new HashSet<String>();
+        Program.await(
+                () -> {
+                    ready.clear();
+                    JSON.readTree(http.send(ask, HttpResponse.BodyHandlers.ofString())
+                                    .body())
+                            .path("data")
+                            .valueStream()
+                            .filter(each -> each.path("ready").asBoolean())
+                            .forEach(each -> ready.add(each.path("id").asString()));
+                    return ready.equals(names);
+                },
+                () -> "listed are " + ready);
     }
 
     private JsonNode post(String door, String body, int status) throws IOException, InterruptedException {

@@ -246,6 +246,7 @@ final class Streams implements AutoCloseable {
         HttpResponse<String> answer = http.send(ask, HttpResponse.BodyHandlers.ofString());
         while (answer.statusCode() == 503) {
             assertTrue(System.nanoTime() < until, answer.body());
+            LockSupport.parkNanos(BETWEEN_NANOS);
             answer = http.send(ask, HttpResponse.BodyHandlers.ofString());
         }
         assertEquals(200, answer.statusCode(), answer.body());

@@ -9,7 +9,9 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -35,6 +37,9 @@ public final class LocalHub implements AutoCloseable {
 
     /** The repository's files by path. Each change makes a new commit. */
     public final Map<String, byte[]> files = new ConcurrentHashMap<>();
+
+    /** Of each array, which must not change once it has been listed. */
+    private final Map<byte[], Hash256> hashes = Collections.synchronizedMap(new IdentityHashMap<>());
 
     public final List<Request> requests = new CopyOnWriteArrayList<>();
 
@@ -167,7 +172,8 @@ public final class LocalHub implements AutoCloseable {
                     .put("size", bytes.length);
             entry.put("oid", gitId(isLarge(path) ? path.getBytes(StandardCharsets.UTF_8) : bytes));
             if (isLarge(path)) {
-                entry.putObject("lfs").put("oid", Hash256.sha256(bytes).toHex()).put("size", bytes.length);
+                Hash256 hash = hashes.computeIfAbsent(bytes, Hash256::sha256);
+                entry.putObject("lfs").put("oid", hash.toHex()).put("size", bytes.length);
             }
             editEntry.accept(entry);
             entries.add(entry);
