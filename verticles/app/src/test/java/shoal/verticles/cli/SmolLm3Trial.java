@@ -14,7 +14,8 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * SmolLM3-3B thinks and calls tools. It is too slow for the suite, so {@code ./shoal test --smollm3} runs this. What the
- * model wrote goes to target/smollm3.json; a copy of that file is the input of RecordedRepliesTest.
+ * model wrote goes to target/smollm3.json; a copy of that file is the input of RecordedRepliesTest. The template
+ * writes the date into the prompt, so the thoughts differ from day to day.
  */
 final class SmolLm3Trial {
     private static final String ORIGINAL = "hf.co/HuggingFaceTB/SmolLM3-3B";
