@@ -43,7 +43,7 @@ final class AgentsIT {
 
     @BeforeAll
     static void serve() throws Exception {
-        program = new Program(directory);
+        program = new Program(directory).withoutBus();
         deadEnd = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         deadEnd.start();
         executables = ClientPrograms.installNpm(SOURCES);

@@ -41,7 +41,7 @@ final class DeviceLostIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        program = new Program(directory).withoutBus();
     }
 
     @AfterEach

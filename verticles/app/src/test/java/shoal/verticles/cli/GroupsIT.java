@@ -40,7 +40,7 @@ final class GroupsIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        program = new Program(directory).withoutBus();
     }
 
     @AfterEach

@@ -47,7 +47,7 @@ final class GuestsIT {
 
     @BeforeEach
     void start() throws SocketException {
-        program = new Program(directory);
+        program = new Program(directory).withoutBus();
         Path seeds = program.seeds(Program.MODEL, 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         bootstrap = rendezvous.awaitReady().toString();

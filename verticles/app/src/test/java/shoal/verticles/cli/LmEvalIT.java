@@ -30,7 +30,7 @@ final class LmEvalIT {
         PublishedModels.requireSmol();
         Path python = python();
         Path results = directory.resolve("results.json");
-        try (var program = new Program(directory)) {
+        try (var program = new Program(directory).withoutBus()) {
             Path seeds = program.seeds(Models.resolve(PublishedModels.SMOL), 2);
             var rendezvous = program.role("rendezvous", "rendezvous", "--port=0", "--seed-dir=" + seeds);
             String joining = "--bootstrap=" + rendezvous.awaitReady();

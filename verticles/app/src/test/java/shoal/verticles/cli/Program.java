@@ -58,6 +58,7 @@ public final class Program implements AutoCloseable {
     private final List<Running> running = new ArrayList<>();
     private final Map<String, String> environment = new HashMap<>();
     private boolean optimises;
+    private boolean joinsBus = true;
 
     /** @param directory where each process gets a folder of its own */
     Program(Path directory) {
@@ -79,8 +80,20 @@ public final class Program implements AutoCloseable {
         var arguments = new ArrayList<String>(List.of(role, "--events", "--exit-with-stdin"));
         Path profile = REPOSITORY.resolve("config/" + role + ".json");
         arguments.addAll(List.of("--config", profile.toString(), "--set", "api.port=0"));
+        if (!joinsBus) {
+            arguments.add("--set=cluster.eventBus=false");
+        }
         arguments.addAll(List.of(options));
         return start(name, arguments.toArray(String[]::new));
+    }
+
+    /**
+     * Its roles send their commands by QUIC, as the machines of a home do. This is for tests of other things than the clustered event
+     * bus, whose members cost much processor time. The exhaustive suite keeps the bus.
+     */
+    Program withoutBus() {
+        joinsBus = EXHAUSTIVE;
+        return this;
     }
 
     /** Splits a model into a seed directory, which it returns. It saves the start of a process. */

@@ -65,7 +65,7 @@ final class RecentFamiliesIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        program = new Program(directory).withoutBus();
     }
 
     @AfterEach
@@ -159,6 +159,7 @@ final class RecentFamiliesIT {
                 .storeDirectory(directory.resolve(model))
                 .set("quic.port=0")
                 .set("api.port=0")
+                .set("cluster.eventBus=" + Program.EXHAUSTIVE)
                 .set("bootstrap=" + bootstrap)
                 .set("coordinator.nodes=" + nodes.size())
                 .set("coordinator.model=" + model);

@@ -34,7 +34,7 @@ final class SelfHealingIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        program = new Program(directory).withoutBus();
     }
 
     @AfterEach
@@ -46,16 +46,7 @@ final class SelfHealingIT {
     void everyShardKeepsItsCopiesThoughNodesAreKilled() throws Exception {
         long seed = RunSeed.of(getClass());
         var random = new Random(seed);
-        Path seeds = directory.resolve("seeds");
-        var split = program.run(
-                "split",
-                "split",
-                Program.MODEL.toString(),
-                "--shards",
-                String.valueOf(SHARDS),
-                "--out",
-                seeds.toString());
-        assertEquals(0, split.awaitExit(), split::said);
+        Path seeds = program.seeds(Program.MODEL, SHARDS);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
         var coordinator = program.role(
