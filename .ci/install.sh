@@ -42,6 +42,10 @@ if [ ! -d "$programs/avahi" ]; then
   for deb in "$debs"/*.deb; do dpkg -x "$deb" "$debs/avahi"; done
   mkdir -p "$programs" && mv "$debs/avahi" "$programs" && rm -r "$debs"
 fi
+if [ ! -f "$clean_root" ]; then # .ci/packages.sh installs Shoal into it.
+  mmdebstrap --quiet --format=tar --variant=essential --include=passwd "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$clean_root.$$"
+  mv "$clean_root.$$" "$clean_root"
+fi
 
 conda() { # FOLDER PROGRAM PACKAGE
   [ -x "$1/bin/$2" ] || micromamba create -y -q -p "$1" -c conda-forge "$3"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Makes the packages, and uses each in a clean Debian root that has no Java and no network, as another user.
-# It needs root, mmdebstrap, buildah and qemu-user; .ci/run installs them.
+# It needs root, and what .ci/install.sh installs.
 # It packs shoal.jar as it is, which must have the kernels for arm64 too.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. .ci/programs.sh
 dist=$PWD/target/dist
 scratch=$(mktemp -d)
 chmod 755 "$scratch"
@@ -36,7 +37,8 @@ strict='JAVA_TOOL_OPTIONS=-XX:AOTMode=on'
 # No registry need answer: the image's base is the same clean root, made from Debian's packages.
 export CONTAINERS_STORAGE_CONF=$scratch/storage.conf BUILDAH_ISOLATION=chroot SHOAL_BASE_IMAGE=localhost/debian
 printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$scratch" "$scratch" >"$CONTAINERS_STORAGE_CONF"
-mmdebstrap --quiet --variant=essential --include=passwd "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"
+mkdir "$root"
+tar -xf "$clean_root" --numeric-owner -C "$root"
 base=$(buildah from scratch)
 buildah copy --quiet "$base" "$root" /
 buildah commit --quiet --rm "$base" $SHOAL_BASE_IMAGE >/dev/null

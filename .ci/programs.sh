@@ -11,3 +11,4 @@ nvrtc_version=13.5.79
 actionlint=$programs/actionlint-$actionlint_version
 ruff=$programs/ruff-$ruff_version
 nvidia=$programs/nvcc-$nvcc_version-nvrtc-$nvrtc_version
+clean_root=$programs/debian-$(tr / - 2>/dev/null </etc/debian_version || true).tar
