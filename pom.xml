@@ -116,8 +116,8 @@
     <!-- Two lanes of .ci/suite.sh run end-to-end tests in one module, and each has its own verdict. -->
     <shoal.test.lane>failsafe</shoal.test.lane>
 
-    <!-- The highest JIT tier of unit tests; .ci/suite.sh lowers it for those that mostly wait. -->
-    <shoal.test.tier>4</shoal.test.tier>
+    <!-- The JIT compilers' flags for unit tests. .ci/suite.sh chooses them for each lane. -->
+    <shoal.test.jit>-XX:TieredStopAtLevel=4</shoal.test.jit>
 
     <!-- The modules whose public classes must stay compatible turn this off. -->
     <japicmp.skip>true</japicmp.skip>
@@ -474,7 +474,7 @@
           <version>${maven-surefire-plugin.version}</version>
           <configuration>
             <forkCount>${shoal.test.forks}</forkCount>
-            <argLine>${shoal.jvm.flags} -Xmx2g -XX:TieredStopAtLevel=${shoal.test.tier}</argLine>
+            <argLine>${shoal.jvm.flags} -Xmx2g ${shoal.test.jit}</argLine>
             <includes>
               <include>**/*Test.java</include>
             </includes>

@@ -10,6 +10,9 @@ bench_tests='shoal/bench/**/*Test,StageAllocationTest'
 # These download nothing, so they can run in a network of their own, where their swarms meet no others. The list is as long as it
 # takes for the offline and the end-to-end lane to end together.
 offline_tests='NatIT,SlowLinkIT,ServingCommandIT,GroupBenchIT,HomeCommandIT,RecentFamiliesIT,JoinIT,SetUpOnceIT,FailoverIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT,WakeIT,SwarmIT,GroupsIT,ApiIT,StandbyIT,SeveralModelsIT,LostOwnerIT,OneShoalIT'
+# At its usual thresholds C2 takes a third of the compute lane's time. The vector code keeps those, since it must be tested as C2 compiles it.
+late_c2='-XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=12000 -XX:Tier4CompileThreshold=300000 -XX:Tier4BackEdgeThreshold=800000'
+late_c2+=" -Xms1g -XX:CompileCommand=quiet $(printf -- '-XX:CompileCommand=CompileThresholdScaling,shoal.bridge.%s.*::*,0.05 ' kernel.vector hash)"
 within=() # The command that a lane runs Maven in.
 
 failures() { # LOG: what each failed class logged last and threw, or else Maven's own errors
@@ -54,11 +57,17 @@ lane() {
   lanes+=($!)
 }
 
-await_lanes() { # fails if any lane did
+all_pass() { # LANE…: waits for each
   local one status=0
-  for one in "${lanes[@]}"; do
+  for one in "$@"; do
     wait "$one" || status=1
   done
+  return $status
+}
+
+await_lanes() { # fails if any lane did
+  local status=0
+  all_pass "${lanes[@]}" || status=1
   lanes=()
   return $status
 }
@@ -113,9 +122,9 @@ run_suite() { # MAVEN_OPTION…
   local each=(--fail-never -pl '!.,!verticles' jar:jar jar:test-jar@test-fixtures)
   echo "Then, side by side: compute, bench, network and end-to-end tests."
   local elsewhere=,$house_tests,$compute_tests,$bench_tests
-  lane compute 19 "$@" "${each[@]}" -Dtest="$compute_tests" surefire:test
+  lane compute 19 "$@" "${each[@]}" -Dtest="$compute_tests" -Dshoal.test.jit="$late_c2" surefire:test
   lane bench 19 "$@" "${each[@]}" -Dtest="$bench_tests" surefire:test
-  lane network 0 "$@" "${each[@]}" -Dtest="**/*Test${elsewhere//,/,!}" -Dshoal.test.tier=1 surefire:test
+  lane network 0 "$@" "${each[@]}" -Dtest="**/*Test${elsewhere//,/,!}" -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
   local network=$!
   (take_notes) # in a subshell, where it waits for its own jobs only
   each+=(failsafe:integration-test failsafe:verify)
@@ -128,6 +137,7 @@ run_suite() { # MAVEN_OPTION…
   else
     lane end-to-end 5 "$@" "${each[@]}"
   fi
+  all_pass "${lanes[@]:1}" && touch "$logs/only-computing" # .ci/run may now start swarms of its own.
   await_lanes || { summarise FAILED; exit 1; }
   summarise passed
 }
