@@ -66,7 +66,7 @@ final class ScriptTest {
         "rules,=HouseTest,false",
         "jars,package,false",
         "compute,=shoal/codec,true",
-        "network,tier=1,true",
+        "network,Level=1,true",
         "end-to-end,failsafe:verify,true"
     })
     void anyLaneFailsTheSuiteAndABrokenBuildRunsNoTests(String lane, String argument, boolean testsRun)
@@ -88,7 +88,7 @@ final class ScriptTest {
     /** The lanes go on after a module has failed, and Maven then exits with 0. */
     @Test
     void aFailureThatMavenOnlyPrintsFailsTheSuite() throws Exception {
-        program("bin/mvn", "case $* in *--fail-never*tier=1*) echo '[INFO] BUILD FAILURE' ;; esac");
+        program("bin/mvn", "case $* in *--fail-never*Level=1*) echo '[INFO] BUILD FAILURE' ;; esac");
         String said = run("C.UTF-8", "test", 1);
         assertTrue(said.contains("network FAILED") && said.contains("compute passed"), said);
     }
