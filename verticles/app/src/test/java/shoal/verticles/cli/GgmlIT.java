@@ -193,10 +193,7 @@ class GgmlIT {
         Files.createFile(directory.resolve("new"));
 
         Path report = directory.resolve("report.json");
-        assertEquals(
-                0,
-                program.run("doctor", "doctor", "--report=" + report, "--store=store", "--set=compute.threads=1")
-                        .awaitExit());
+        assertEquals(0, doctor("--report=" + report));
         JsonNode models = Program.JSON.readTree(report).at("/devices/0/models");
         assertTrue(
                 models.size() > 50
@@ -211,10 +208,7 @@ class GgmlIT {
             assertNotEquals(0, tryToGenerate(TWIN).awaitExit());
             Files.delete(file);
             assertAnswers(text, fault, "it has crashed Shoal before, as ");
-            assertEquals(
-                    0,
-                    program.run("doctor", "doctor", "--store=store", "--set=compute.threads=1")
-                            .awaitExit());
+            assertEquals(0, doctor());
         }
 
         // A recurrent model cannot go back without a snapshot.
@@ -239,6 +233,14 @@ class GgmlIT {
             Files.createFile(directory.resolve("vanishes"));
             assertCountsOn(answer.told().getFirst(), alone);
         }
+    }
+
+    /** Without a given memory it would look at the machine's own settings too, and try the device again with their threads. */
+    private int doctor(String... more) {
+        var words =
+                Stream.of("doctor", "--store=store", "--set=compute.threads=1", "--set=compute.memoryBytes=4000000000");
+        return program.run("doctor", Stream.concat(words, Stream.of(more)).toArray(String[]::new))
+                .awaitExit();
     }
 
     private void assertAnswers(String text, String fault, String message) throws IOException {
