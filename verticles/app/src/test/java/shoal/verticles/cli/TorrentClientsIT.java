@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -17,16 +16,7 @@ final class TorrentClientsIT {
 
     @Test
     void clientsTakeAndGive() throws Exception {
-        run(Program.MODEL);
-    }
-
-    @Test
-    @Tag("slow")
-    void clientsTakeAndGiveAPublishedModel() throws Exception {
-        run(PublishedModels.smallSmol());
-    }
-
-    private void run(Path model) throws Exception {
+        Path model = Boolean.getBoolean("shoal.full") ? PublishedModels.smallSmol() : Program.MODEL;
         assumeTrue(
                 BrowserPrograms.succeeds(List.of(
                         "sh",
