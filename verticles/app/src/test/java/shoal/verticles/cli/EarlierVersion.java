@@ -65,6 +65,8 @@ record EarlierVersion(Path checkout) {
 
     private static int run(Path folder, Path log, String... command) throws IOException, InterruptedException {
         var builder = new ProcessBuilder(command).directory(folder.toFile()).redirectErrorStream(true);
+        // These would pack today's kernels into its jar, and compile its own for arm64 too.
+        builder.environment().keySet().removeAll(List.of("SHOAL_KERNELS", "SHOAL_CROSS_CC"));
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         builder.environment().put("MAVEN_BASEDIR", folder.toString()); // The build that runs this test has set another.
         return builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
