@@ -180,18 +180,20 @@ final class Replication {
 
     void tick() {
         long now = clock.getAsLong();
-        if (!held.isEmpty() && now >= held.element().untilNanos()) {
-            for (NodeId late : journal.behind(held.element().frames())) {
-                out.accept(new EngineEffect.Note(
-                        true,
-                        "coordinator " + late.toShortHex() + ", which stands by, is too slow; going on without it"));
-                out.accept(new EngineEffect.DropFollower(late));
-                left(late);
-            }
+        // One standby at a time: dropping it may end the answer that waits, and the others then hold nobody up.
+        while (!held.isEmpty() && now >= held.element().untilNanos()) {
+            journal.behind(held.element().frames()).stream().findFirst().ifPresentOrElse(this::drop, this::flush);
         }
         while (!expiries.isEmpty() && now >= expiries.firstEntry().getValue()) {
             forget(expiries.firstEntry().getKey());
         }
+    }
+
+    private void drop(NodeId late) {
+        out.accept(new EngineEffect.Note(
+                true, "coordinator " + late.toShortHex() + ", which stands by, is too slow; going on without it"));
+        out.accept(new EngineEffect.DropFollower(late));
+        left(late);
     }
 
     void close() {

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -17,6 +18,7 @@ import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.sim.SeedSource;
 
+@Tag("cluster-seeds")
 class ClusterSimTest {
     /** The coordinator carries these out itself, and of the last the event counts instead. */
     private static final Set<Class<?>> UNSEEN = Set.of(
@@ -44,22 +46,25 @@ class ClusterSimTest {
 
     /**
      * In turn: a stage comes back with released sequences; a dead leader's node is lost before it; two leaders count different nodes; a
-     * liar regenerates audited tokens; an older node serves a rival; a stage is lost while the others join; a resumed answer meets new prompts; two leaders step down for each other; a client leaves while its tokens wait for a standby.
+     * liar regenerates audited tokens; an older node serves a rival; a stage is lost while the others join; a resumed answer meets new prompts; two leaders step down for each other; a client leaves while its tokens wait for a standby;
+     * the answer that waits for two slow standbys ends when the first is dropped.
      */
     @ParameterizedTest
-    @ValueSource(longs = {215, 2177, 2010, 14034, 38366, 56248, 20636, 98222, 315})
+    @ValueSource(longs = {215, 2177, 2010, 14034, 38366, 56248, 20636, 98222, 315, 1798740369})
     void rareSeedsHold(long seed) {
         assertHolds(seed);
     }
 
     @ParameterizedTest
     @SeedSource(value = 30, quick = 3)
+    @Tag("deep")
     void everyPromiseHoldsAtRealSize(long seed) {
         assertHolds(Cluster.runAtRealSize(seed), " --real-size");
     }
 
     /** A promise holds trivially for what never happens. */
     @Test
+    @Tag("deep")
     void everyFaultFeatureStatusAndEffectIsReached() throws ClassNotFoundException {
         var unreached = new HashSet<Object>();
         Stream.of(Scenario.Kind.class, Scenario.Trait.class, Class.forName("shoal.codec.serving.RequestState$Status"))
