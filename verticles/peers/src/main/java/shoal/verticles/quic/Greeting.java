@@ -64,7 +64,7 @@ final class Greeting {
     /** Every version offers this, so that incompatible peers can report the mismatch instead of failing in the handshake. */
     static final String VERSION_PROTOCOL = "shoal/version";
 
-    static final Duration HELLO_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration HELLO_TIMEOUT = Duration.ofSeconds(10);
 
     /** A peer that is refused has so long to read why. */
     private static final Duration FAREWELL = Duration.ofSeconds(1);

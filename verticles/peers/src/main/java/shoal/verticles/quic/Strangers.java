@@ -36,6 +36,12 @@ final class Strangers {
     static final int ALLOWED_BYTES = 64 * 1024;
     static final int ALLOWED_STREAMS = 16;
 
+    /**
+     * The time for the handshake and the hello together. A JVM that starts on a busy machine can need over 10 s, and a node of 0.1 or
+     * 0.2 ends if it is cut off. A shorter time would guard nothing, since any stranger may stay this long as a guest.
+     */
+    private static final Duration UNTIL_HELLO = Duration.ofSeconds(30);
+
     /** Several times what the pings of a relay's guest take. */
     private static final int RELAYED_BYTES_PER_SECOND = 256;
 
@@ -89,7 +95,7 @@ final class Strangers {
         all.put(channel, stranger);
         pool.computeIfAbsent(stranger.subscriber, _ -> new LinkedHashSet<>()).add(stranger);
         pooled++;
-        limit(stranger, Greeting.HELLO_TIMEOUT);
+        limit(stranger, UNTIL_HELLO);
         channel.closeFuture().addListener(_ -> closed(channel));
         if (pooled > PLACES) {
             SequencedSet<Stranger> most = pool.values().stream()

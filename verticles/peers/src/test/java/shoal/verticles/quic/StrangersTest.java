@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -136,6 +137,20 @@ final class StrangersTest {
         Future<?> attempt = deaf.connect(owner.bound());
         homes.awaitThat(() -> owner.strangers().pooled() == 1);
         assertFalse(attempt.succeeded());
+    }
+
+    /** It takes the real time of a slow start. */
+    @Test
+    @Tag("deep")
+    @Tag("first-releases")
+    void aPeerThatStartsSlowlyKeepsItsPlaceForAWhile() {
+        QuicEndpoint owner = owner(LONG);
+        try (var crowd = new Crowd("127.0.0.1", owner.bound().port())) {
+            crowd.come(1, _ -> Manner.SILENT).join();
+            await(homes.vertx.timer(12_000));
+            assertEquals(1, pooled(owner));
+            homes.awaitThat(() -> crowd.open() == 0);
+        }
     }
 
     @ParameterizedTest
