@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
@@ -24,8 +26,7 @@ import shoal.codec.wire.Frame;
  * one snapshot if the stage needs any. Bounded: what was added to longest ago goes first. On the computing thread alone.
  */
 final class KvBackupStore implements AutoCloseable {
-    /** How much the latest measurement counts. */
-    private static final double GAIN = 0.125;
+    private static final Logger LOG = LoggerFactory.getLogger(KvBackupStore.class);
 
     private final long maxBytes;
     private final LinkedHashMap<Key, Held> copies = new LinkedHashMap<>();
@@ -134,6 +135,7 @@ final class KvBackupStore implements AutoCloseable {
             free(held.snapshot);
             held.snapshot = arriving;
             held.arriving = null;
+            LOG.debug("holds a KV backup of {}, up to position {}", sender.toShortHex(), part.length());
         }
     }
 
@@ -182,9 +184,9 @@ final class KvBackupStore implements AutoCloseable {
         }
     }
 
-    private void measured(Stage stage, long nanos, int positions) {
-        double each = (double) nanos / positions;
-        nanosPerPosition.merge(stage, each, (old, now) -> old + GAIN * (now - old));
+    /** The best time counts: a first call or a busy moment would make the coordinator pass over every backup as too slow. */
+    void measured(Stage stage, long nanos, int positions) {
+        nanosPerPosition.merge(stage, (double) nanos / positions, Math::min);
     }
 
     /** What is here of a pipeline's stage; of the sessions that were added to last, if there are very many. */

@@ -112,6 +112,17 @@ class KvBackupStoreTest {
     }
 
     @Test
+    void aStallDoesNotMakeBackupsLookSlow() {
+        try (var shelf = new KvBackupStore(1 << 26);
+                SequenceMemory memory = computed(16)) {
+            shelf.measured(stage, 1_000_000_000, 16);
+            shelf.measured(stage, 16, 16);
+            shelf.put(stage, SENDER, frame(5, 0, 16, bytes(memory, 0, 16)));
+            assertEquals(1, shelf.held(7, stage, SENDER::equals).nanosPerPosition());
+        }
+    }
+
+    @Test
     void onlyWhatGoesOnIsKept() {
         try (var shelf = new KvBackupStore(1 << 26);
                 SequenceMemory memory = computed(64)) {
