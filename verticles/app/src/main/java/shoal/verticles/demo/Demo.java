@@ -313,7 +313,7 @@ public final class Demo {
             }
             stepsSeen[number] = true;
         }
-        screen.line(String.format(Locale.ROOT, "%2d/19  %-12s %s", number, child.name(), text));
+        screen.step(String.format(Locale.ROOT, "%2d/19  %-12s ", number, child.name()), text);
     }
 
     /** Ends all swarms that were kept; returns how many. */

@@ -23,6 +23,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.config.ShippedProfile;
 import tools.jackson.databind.JsonNode;
 
@@ -62,7 +63,7 @@ final class DemoSwarm {
                 new FileOutputStream(json ? FileDescriptor.err : FileDescriptor.out), true, StandardCharsets.UTF_8);
         boolean terminal =
                 System.console() != null && System.console().isTerminal() && System.getenv("NO_COLOR") == null;
-        var screen = new Screen(out, terminal);
+        var screen = new Screen(out, terminal, TerminalSize.now());
         var swarm = new DemoSwarm(tools, screen, DemoFolder.create(temporary()));
         Thread atExit = Thread.ofPlatform().unstarted(swarm::end);
         Runtime.getRuntime().addShutdownHook(atExit);

@@ -1,22 +1,30 @@
 package shoal.verticles.demo;
 
 import java.io.PrintStream;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 
 /**
  * Lines and progress bars. On a terminal the bars stand below the lines and are drawn over; elsewhere each bar is told once, when it
  * is full. Safe for several threads.
  */
 final class Screen {
-    private static final int BAR_CELLS = 24;
+    private static final int LEAST_CELLS = 6;
+    private static final int MOST_CELLS = 24;
+
+    /** The columns of a bar's name, its percentage and a usual note. */
+    private static final int BESIDE_CELLS = 74;
+
     private static final long REDRAW_NANOS = 80_000_000;
 
     private final PrintStream out;
     private final boolean terminal;
+    private final TerminalSize window;
     private final Map<String, Bar> bars = new LinkedHashMap<>();
     private List<String> panel = List.of();
     private int drawn;
@@ -24,9 +32,10 @@ final class Screen {
 
     private record Bar(long done, long size, String note) {}
 
-    Screen(PrintStream out, boolean terminal) {
+    Screen(PrintStream out, boolean terminal, TerminalSize window) {
         this.out = out;
         this.terminal = terminal;
+        this.window = window;
     }
 
     boolean isTerminal() {
@@ -43,6 +52,11 @@ final class Screen {
     /** A line above the bars. */
     void line(String text) {
         line("", text);
+    }
+
+    /** A line whose text stays to the right of its head where it is too long for the window. */
+    void step(String head, String text) {
+        line(window.wrap(head, text));
     }
 
     /** @param style parameters of a Select Graphic Rendition sequence; empty for none */
@@ -113,25 +127,29 @@ final class Screen {
 
     private void draw() {
         if (terminal) {
-            bars.forEach((name, bar) -> out.println(render(name, bar)));
-            if (!panel.isEmpty()) {
-                // A line that wraps in a narrow window would not be erased.
-                out.print("\u001b[?7l" + String.join("\n", panel) + "\n\u001b[?7h");
+            var lines = new ArrayList<String>();
+            bars.forEach((name, bar) -> lines.add(render(name, bar)));
+            lines.addAll(panel);
+            // A line that wraps in a narrow window, or scrolls out of a low one, would not be erased.
+            drawn = Math.min(lines.size(), window.rows() - 1);
+            if (drawn > 0) {
+                List<String> last = lines.subList(lines.size() - drawn, lines.size());
+                out.print("\u001b[?7l" + String.join("\n", last) + "\n\u001b[?7h");
             }
-            drawn = bars.size() + panel.size();
             out.flush();
         }
     }
 
-    private static String render(String name, Bar bar) {
-        int filled = bar.size() == 0 ? BAR_CELLS : (int) (BAR_CELLS * bar.done() / bar.size());
+    private String render(String name, Bar bar) {
+        int cells = Math.clamp(window.columns() - BESIDE_CELLS, LEAST_CELLS, MOST_CELLS);
+        int filled = bar.size() == 0 ? cells : (int) (cells * bar.done() / bar.size());
         int percent = bar.size() == 0 ? 100 : (int) (100 * bar.done() / bar.size());
         return String.format(
                 Locale.ROOT,
-                "  %-22s %s%s %3d %%  %s",
+                "  %-27s %s%s %3d %%  %s",
                 Terminal.escape(name),
                 "█".repeat(filled),
-                "░".repeat(BAR_CELLS - filled),
+                "░".repeat(cells - filled),
                 percent,
                 bar.note());
     }
