@@ -1,5 +1,9 @@
 #!/usr/bin/env bash
-# unit.sh [MAVEN_OPTION…]: runs the product's quick unit tests on any system. ./shoal test schedules them with tools that only Linux has.
-set -eu
+# unit.sh [MAVEN_OPTION…]: runs the product's quick unit tests on any system. ./shoal test needs process groups, which Windows lacks.
+set -euo pipefail
 cd "$(dirname "$0")/.."
-JAVA_HOME=$(./shoal java-home) exec mvn -B -ntp --fail-at-end -Dsurefire.failIfNoSpecifiedTests=false -pl verticles/app -am "$@" test
+mkdir -p target
+# A failure in one module must not hide those of the modules above it.
+JAVA_HOME=$(./shoal java-home) mvn -B -ntp -Dmaven.test.failure.ignore -Dsurefire.failIfNoSpecifiedTests=false -pl verticles/app -am "$@" test |
+  tee target/unit.log
+! grep -aE '^\[ERROR\] (Tests run:|.*forked (VM|process))' target/unit.log

@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.abort;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.ByteArrayOutputStream;
@@ -9,6 +10,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -52,7 +54,12 @@ class ConvertCommandTest {
 
     @Test
     void tooLittleDiskIsSaidBeforeWriting() throws IOException {
-        var disk = Files.getFileStore(target);
+        FileStore disk;
+        try {
+            disk = Files.getFileStore(target);
+        } catch (IOException inChroot) {
+            disk = abort("a chroot hides the type of its file system");
+        }
         assumeTrue(
                 List.of("ext4", "xfs", "btrfs", "tmpfs", "overlay", "apfs").contains(disk.type()),
                 "needs sparse files");

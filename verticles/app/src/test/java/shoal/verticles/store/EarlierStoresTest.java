@@ -181,10 +181,8 @@ class EarlierStoresTest {
             copy(zip.getPath("/"), root);
         }
         for (Path file : files(root)) {
-            if (file.endsWith("identity.pem") && Files.getFileStore(file).supportsFileAttributeView("posix")) {
-                if (!OS.WINDOWS.isCurrentOs()) {
-                    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
-                }
+            if (file.endsWith("identity.pem") && !OS.WINDOWS.isCurrentOs()) {
+                Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
             }
         }
     }

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.File;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -534,7 +535,7 @@ class ShardStoreTest {
     @Test
     void whatABegunFileWillStillTakeIsNoRoomForAnother() throws IOException {
         ShardStore store = open();
-        long free = Files.getFileStore(directory).getUsableSpace();
+        long free = new File(directory.toString()).getUsableSpace();
         Metainfo first = metainfo("first.gguf", randomBytes(PIECE));
         Metainfo second = metainfo("second.gguf", randomBytes(PIECE + 1));
         store.hold(first.piecesRoot(), "fetching");

@@ -104,7 +104,9 @@ final class AuthorityTest {
         assertFalse(Files.exists(folder.resolve("attic/authority.pem")));
         assertThrows(MalformedException.class, () -> desk.grant("authority", false));
         for (String file : List.of("desk/authority.pem", "desk/https.pem", "attic/https.pem")) {
-            assertEquals(Identity.OWNER_ONLY, Files.getPosixFilePermissions(folder.resolve(file)));
+            if (Identity.supportsPosix(folder.resolve(file))) {
+                assertEquals(Identity.OWNER_ONLY, Files.getPosixFilePermissions(folder.resolve(file)));
+            }
         }
 
         now = now.plus(Duration.ofDays(119));

@@ -22,7 +22,7 @@ public record OpenSsl(Path folder) {
 
     /** Writes NAME.crt and NAME.key, for that name. @param kind {@code ec} or {@code rsa} */
     public void selfSign(String name, String kind) throws IOException, InterruptedException {
-        String said = run("req -x509 -noenc -days 90 -subj /CN=" + name + " -addext subjectAltName=DNS:" + name
+        String said = run("req -x509 -nodes -days 90 -subj /CN=" + name + " -addext subjectAltName=DNS:" + name
                 + " -out " + name + ".crt -keyout " + name + ".key -newkey "
                 + (kind.equals("ec") ? "ec -pkeyopt ec_paramgen_curve:P-384" : "rsa:2048"));
         assertTrue(said.endsWith("0"), said);

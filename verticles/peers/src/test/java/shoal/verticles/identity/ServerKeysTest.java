@@ -81,7 +81,10 @@ final class ServerKeysTest {
     void aNamedCertificateAndTheSwarmsShareAPort(String kind, String rewrite, Vertx vertx) throws Exception {
         var openssl = new OpenSsl(folder);
         openssl.selfSign("llm.example", kind);
-        openssl.run(rewrite + " -in llm.example.key -out other.key");
+        // Before version 3, OpenSSL writes that form unasked, and does not know the option.
+        boolean knowsOption = openssl.run("rsa -help").contains("-traditional");
+        openssl.run(
+                (knowsOption ? rewrite : rewrite.replace(" -traditional", "")) + " -in llm.example.key -out other.key");
         ServerKeys keys = keys("llm.example.crt", "other.key");
         assertNull(keys.trouble());
         var names = new SwarmNames("shoal-12ab34");
