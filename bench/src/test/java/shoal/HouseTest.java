@@ -330,7 +330,7 @@ class HouseTest {
                 "bridge.library",
                 "bridge.make");
         may("bridge.gpu", "bridge.model", "bridge.model.arch", "codec.base");
-        may("verticles.cli.swarm", "bridge.gpu");
+        may("verticles.cli.swarm", "bridge.gpu", "verticles.api.page");
         may("bridge.cpu", "bridge.library");
         may("verticles.swarm", "codec.pipeline");
         List.of("verticles.hub", "verticles.cli.machine", "bench.serving").forEach(user -> may(user, "codec.draft"));
@@ -1148,5 +1148,14 @@ class HouseTest {
                 .map(Object::toString)
                 .sorted()
                 .toList();
+    }
+
+    /** All below this path, but for the folders that other tests write to meanwhile. */
+    static Stream<Path> sources(Path path) {
+        Stream<Path> inner = Stream.ofNullable(path.toFile().list())
+                .flatMap(Stream::of)
+                .filter(name -> !name.matches("target|node_modules|\\.git"))
+                .flatMap(name -> sources(path.resolve(name)));
+        return Stream.concat(Stream.of(path), inner);
     }
 }

@@ -39,7 +39,7 @@ public final class PageFiles {
                     + "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
     /** A build takes it from npm, where that is installed. */
-    static final boolean HAS_WLLAMA = PageFiles.class.getResource("/page/lib/wllama/wllama.wasm") != null;
+    public static final boolean HAS_WLLAMA = PageFiles.class.getResource("/page/lib/wllama/wllama.wasm") != null;
 
     private final Supplier<List<String>> sources;
 

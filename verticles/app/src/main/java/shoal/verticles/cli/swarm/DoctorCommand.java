@@ -35,8 +35,10 @@ import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.library.ForeignWriters;
 import shoal.bridge.library.LibraryLoading;
+import shoal.bridge.library.NativeLibrary;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
@@ -76,7 +78,8 @@ public final class DoctorCommand implements Callable<Integer> {
     private static final String MODELS = "models";
 
     /** Checks that share one line on a terminal when they are in order, so that the first line stays on the screen. */
-    private static final String ROUTINE = "vector module|hashing|native QUIC|(UDP|TCP) port .*|IPv6|bundled model";
+    private static final String ROUTINE =
+            "vector module|hashing|native QUIC|(UDP|TCP) port .*|IPv6|bundled model|build";
 
     private static final int JAVA_NEEDED = 25;
     private static final long MEMORY_NEEDED = 512L << 20;
@@ -174,6 +177,7 @@ public final class DoctorCommand implements Callable<Integer> {
         ipv6();
         permissions();
         model();
+        build();
         if (NativeQuic.whyUnavailable() == null) {
             network(profile, bootstrap == null ? null : Endpoint.parse(bootstrap));
         }
@@ -506,6 +510,21 @@ public final class DoctorCommand implements Callable<Integer> {
                     "IPv6",
                     String.valueOf(none.getMessage()),
                     "IPv4 does all that is needed; turn IPv6 on in the system if you want it.");
+        }
+    }
+
+    /** Repeats what {@code ./shoal} has told a user who built without a tool. */
+    private void build() {
+        boolean hasKernels = NativeLibrary.class.getResource("/native/" + NativeLibrary.platform()) != null;
+        String remedy = "'./shoal build' offers to install it.";
+        if (!hasKernels) {
+            not(Verdict.NOTE, "build", "without a C compiler there are no native kernels: models run slower", remedy);
+        }
+        if (!PageFiles.HAS_WLLAMA) {
+            not(Verdict.NOTE, "build", "without npm, the page cannot keep a model on a device", remedy);
+        }
+        if (hasKernels && PageFiles.HAS_WLLAMA) {
+            ok("build", "has the native kernels and wllama");
         }
     }
 
