@@ -12,6 +12,8 @@ import { KEY, Machine } from "./scripted.js";
 const [browserPath, files] = process.argv.slice(2);
 /** What the page of commit 6bb8d284 left in localStorage after two conversations. */
 const EARLIER = JSON.parse(readFileSync(new URL("earlier-storage.json", import.meta.url), "utf8"));
+/** The IndexedDB of commit 4e0f3369's page after two conversations, and its export of them. */
+const RELEASED = JSON.parse(readFileSync(new URL("storage-4e0f3369.json", import.meta.url), "utf8"));
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
 
 /** @type {Machine} */
@@ -286,6 +288,19 @@ test("an earlier version's conversations are moved without loss, through a crash
   await second.locator("#conversations li", { hasText: "Tell a story." }).waitFor({ state: "attached" });
   await page.reload();
   await answer().getByText("One two").waitFor();
+});
+
+test("the conversations and the export of the last release open whole", async () => {
+  await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...RELEASED.storage }] });
+  await open();
+  await press("Menu");
+  await listed(page);
+  const [download] = await Promise.all([page.waitForEvent("download"), press("Export all")]);
+  const { conversations } = RELEASED.exported;
+  assert.deepEqual(JSON.parse(readFileSync(await download.path(), "utf8")).conversations, conversations);
+  assert.equal(await importFile(JSON.stringify(RELEASED.exported)), "Imported 0 conversations. 2 were here already.");
+  await page.locator("#conversations [aria-current]", { hasText: "Zoë 🐟" }).click();
+  await answer().getByText("girl named Lena lived in a small town").waitFor();
 });
 
 test("an import merges, keeps text as text, and names what is wrong with a file", async () => {
