@@ -113,8 +113,11 @@
     <!-- Test JVMs side by side; one where tests listen, wait for each other or start processes. -->
     <shoal.test.forks>1</shoal.test.forks>
 
-    <!-- Two lanes of .ci/suite.sh run end-to-end tests in one module, and each has its own verdict. -->
-    <shoal.test.lane>failsafe</shoal.test.lane>
+    <!-- Maven alone runs the quick tests. docs/internals/TESTING.md has the other two sizes. -->
+    <shoal.test.excluded>promise,deep</shoal.test.excluded>
+
+    <!-- Lanes of .ci/suite.sh run tests of one module side by side, so each names a folder of its own. -->
+    <shoal.test.reports>${project.build.directory}/reports</shoal.test.reports>
 
     <!-- The JIT compilers' flags for unit tests. .ci/suite.sh chooses them for each lane. -->
     <shoal.test.jit>-XX:TieredStopAtLevel=4</shoal.test.jit>
@@ -479,6 +482,7 @@
               <include>**/*Test.java</include>
             </includes>
             <excludedGroups>${shoal.test.excluded}</excludedGroups>
+            <reportsDirectory>${shoal.test.reports}/${project.artifactId}</reportsDirectory>
             <trimStackTrace>false</trimStackTrace>
             <systemPropertyVariables>
               <shoal.repository>${maven.multiModuleProjectDirectory}</shoal.repository>
@@ -507,9 +511,10 @@
               <include>**/*IT.java</include>
             </includes>
             <excludedGroups>${shoal.test.excluded}</excludedGroups>
+            <reportsDirectory>${shoal.test.reports}/${project.artifactId}</reportsDirectory>
             <trimStackTrace>false</trimStackTrace>
             <classesDirectory>${project.build.outputDirectory}</classesDirectory>
-            <summaryFile>${project.build.directory}/failsafe-reports/${shoal.test.lane}-summary.xml</summaryFile>
+            <summaryFile>${shoal.test.reports}/${project.artifactId}/summary.xml</summaryFile>
             <systemPropertyVariables>
               <shoal.repository>${maven.multiModuleProjectDirectory}</shoal.repository>
               <shoal.jar>${maven.multiModuleProjectDirectory}/shoal.jar</shoal.jar>
@@ -528,7 +533,7 @@
             <excludedClasses>
               <param>shoal.codec.serving.world.*</param>
             </excludedClasses>
-            <excludedGroups>slow</excludedGroups>
+            <excludedGroups>deep</excludedGroups>
             <parseSurefireConfig>false</parseSurefireConfig>
             <parseSurefireArgLine>false</parseSurefireArgLine>
             <jvmArgs>
@@ -600,7 +605,7 @@
   </build>
 
   <profiles>
-    <!-- Static checks and formatting: ./shoal test turns this on; a plain build stays quick. -->
+    <!-- Static checks and formatting: ./shoal lint turns this on; a plain build stays quick. -->
     <profile>
       <id>checks</id>
       <build>
@@ -642,29 +647,6 @@
           </plugin>
         </plugins>
       </build>
-    </profile>
-    <!-- Everything, also what takes long: shoal test with the flag "full". -->
-    <profile>
-      <id>quick-tests</id>
-      <activation>
-        <property>
-          <name>!shoal.full</name>
-        </property>
-      </activation>
-      <properties>
-        <shoal.test.excluded>slow,package,exhaustive</shoal.test.excluded>
-      </properties>
-    </profile>
-    <profile>
-      <id>full-tests</id>
-      <activation>
-        <property>
-          <name>shoal.full</name>
-        </property>
-      </activation>
-      <properties>
-        <shoal.test.excluded>package,exhaustive</shoal.test.excluded>
-      </properties>
     </profile>
     <!-- The group was "shoal" once. Installing a module that had it leaves a pom there that leads to today's coordinates. -->
     <profile>
@@ -716,7 +698,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- With -Dshoal.released=VERSION, "verify" fails if a program that was written for that release would break. -->
+    <!-- With -Dshoal.released=FOLDER, "verify" fails if a program that was written for the jars there would break. See .ci/classes.sh. -->
     <profile>
       <id>compatibility</id>
       <activation>
@@ -741,12 +723,9 @@
             <configuration>
               <skip>${japicmp.skip}</skip>
               <oldVersion>
-                <dependency>
-                  <groupId>${project.groupId}</groupId>
-                  <artifactId>${project.artifactId}</artifactId>
-                  <version>${shoal.released}</version>
-                  <type>jar</type>
-                </dependency>
+                <file>
+                  <path>${shoal.released}/${project.artifactId}.jar</path>
+                </file>
               </oldVersion>
               <parameter>
                 <accessModifier>protected</accessModifier>
@@ -754,6 +733,15 @@
                 <ignoreMissingOldVersion>false</ignoreMissingOldVersion>
                 <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>
                 <breakBuildOnSourceIncompatibleModifications>true</breakBuildOnSourceIncompatibleModifications>
+                <!-- japicmp says this of new classes too. A method that is added to a released interface is reported at that interface. -->
+                <overrideCompatibilityChangeParameters>
+                  <overrideCompatibilityChangeParameter>
+                    <compatibilityChange>METHOD_ABSTRACT_ADDED_IN_IMPLEMENTED_INTERFACE</compatibilityChange>
+                    <binaryCompatible>true</binaryCompatible>
+                    <sourceCompatible>true</sourceCompatible>
+                    <semanticVersionLevel>PATCH</semanticVersionLevel>
+                  </overrideCompatibilityChangeParameter>
+                </overrideCompatibilityChangeParameters>
               </parameter>
             </configuration>
           </plugin>

@@ -74,7 +74,7 @@ jobs:
         with:
           name: dlls
           path: native-bridge/target/classes/native/windows-x86_64
-      - run: ./shoal package
+      - run: ./shoal package ${{ github.event_name == 'push' && github.ref_type != 'tag' && '--quick' || '--release' }}
       - name: Run demo, up, join and run from the package
         run: |
           shoal=target/package/shoal/bin/shoal
@@ -107,7 +107,8 @@ jobs:
       - run: .ci/catalogue.py verticles/files/src/main/resources/hub/catalogue.txt ./shoal
 
   release:
-    needs: [unit, package, catalogue]
+    if: github.ref_type == 'tag' && startsWith(github.ref_name, 'v') || github.event_name == 'workflow_dispatch'
+    needs: [unit, package] # The catalogue names strangers' files, and a change to one must not stop a release.
     runs-on: ubuntu-24.04
     permissions:
       contents: write

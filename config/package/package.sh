@@ -1,17 +1,16 @@
-# ./shoal package sources this file for make_packages, and lends it home, jar, fail, need_jdk, build_jar, write_caches and take_notes.
+# ./shoal package sources this file for make_packages, and lends it home, jar, say, fail, stale, need_jdk, and the functions of config/build.
 # shellcheck shell=bash
 
 here=${home:?}/config/package
 dist=$home/target/dist
 work=$home/target/package
+classes=$home/native-bridge/target/classes
 # shellcheck source=config/package/template.sh
 . "$here/template.sh"
 
 # jdeps --print-module-deps --ignore-missing-deps --multi-release 25 shoal.jar names these.
 modules=java.base,java.compiler,java.desktop,java.naming,java.net.http,java.scripting,java.sql
 modules+=,jdk.httpserver,jdk.incubator.vector,jdk.jfr,jdk.management,jdk.net,jdk.unsupported
-
-say() { printf 'shoal: %s\n' "$*" >&2; }
 
 find_platform() { # sets os and arch
   case $(uname -s) in
@@ -33,6 +32,10 @@ make_runtime() { # FOLDER
     fail "jlink could not make a runtime of $JAVA_HOME: $(grep -m 1 Error "$work/jlink.log") Set JAVA_HOME to a full JDK 25, such as Temurin."
 }
 
+add_kernels() { # JAR OPTION…: a build has only the kernels of its own processor, and a package goes to other machines
+  [ -z "$compiling" ] || [ ! -d "$classes/native/$os-$arch" ] || "$JAVA_HOME/bin/jar" --update --file "$@" -C "$classes" "native/$os-$arch"
+}
+
 make_folder() { # writes $work/shoal, which every package holds
   local top=$work/shoal lib runtime
   mkdir -p "$work/jar"
@@ -47,11 +50,14 @@ make_folder() { # writes $work/shoal, which every package holds
     mkdir -p "$top/bin" "$lib"
     make_runtime "$runtime"
     install -m 755 "$here/launcher.sh" "$top/bin/shoal"
+    [ -z "$compiling" ] || wait "$compiling"
+    add_kernels "$work/jar/shoal.jar" --no-compress
     cp "$here/start.sh" "$work/jar/shoal.jar" "$lib"
   fi
   rm -rf "$work/jar" "$work/runtime"
   # The AOT caches are tied to the jar's time, and a zip file keeps no more than even seconds of it.
   touch -t "$(date +%Y%m%d%H%M)" "$lib/shoal.jar"
+  say "writing its AOT caches …"
   write_caches "$runtime/bin/java" "$lib"
   for cache in shoal.aot shoal-roles.aot shoal-machine.aot; do
     [ -f "$lib/$cache" ] || fail "the runtime wrote no $cache. See why with: $runtime/bin/java -jar $lib/shoal.jar doctor"
@@ -79,7 +85,7 @@ make_deb() {
   local root=$work/deb architecture role
   architecture=$(dpkg --print-architecture)
   mkdir -p "$root"/{DEBIAN,etc/shoal,usr/bin,usr/lib/{shoal,systemd/system},usr/share/{bash-completion/completions,doc/shoal,shoal}}
-  cp -al "$work"/shoal/{bin,lib} "$root/usr/lib/shoal"
+  cp -a "$work"/shoal/{bin,lib} "$root/usr/lib/shoal" # tar reads these meanwhile, and would take a hard link for a change.
   ln -s ../lib/shoal/bin/shoal "$root/usr/bin/shoal"
   cp -R "$work"/shoal/share/{README.md,docs} "$root/usr/share/doc/shoal"
   cp "$home/LICENSE" "$root/usr/share/doc/shoal/copyright"
@@ -110,33 +116,42 @@ make_image() {
   return 1
 }
 
-need_jar() {
-  [ -f "$jar" ] || fail "there is no shoal.jar to pack. Leave out --as-built."
-  need_jdk jlink
+add_other_platforms() { # to the next build's native kernels, where their compilers are
+  [ $os = linux ] || return 0
+  [ $arch != x86_64 ] || ! command -v aarch64-linux-gnu-gcc >/dev/null || export SHOAL_CROSS_CC=${SHOAL_CROSS_CC-aarch64-linux-gnu-gcc}
+  ! command -v zig >/dev/null || export SHOAL_TARGETS=${SHOAL_TARGETS-x86_64-windows-gnu aarch64-macos x86_64-macos}
 }
 
-make_packages() { # [--quick] [--as-built]
-  local os arch version cache option level=6 deb_compression=(-Zxz -z6) status=0 prepare=build_jar
+make_packages() { # [--release] [--quick] [--as-built]
+  local os arch version cache option is_release=false is_quick=false is_built=false packer=xz compiling='' archiving status=0
+  local level=0 deb_compression=(-Zgzip -z1)
   for option in "$@"; do
     case $option in
-      --quick) level=0 deb_compression=(-Zgzip -z1) ;;
-      --as-built) prepare=need_jar ;;
-      *) fail "package takes --quick, which compresses less, and --as-built, which packs shoal.jar as it is; not '$option'." ;;
+      --release) is_release=true ;;
+      --quick) is_quick=true ;;
+      --as-built) is_built=true ;;
+      *) fail "package takes --release, for the image and the smallest files; --quick, which leaves those larger; and --as-built, which packs shoal.jar as it is; not '$option'." ;;
     esac
   done
   find_platform
-  [ $os = windows ] || command -v xz >/dev/null || fail "package needs xz. Install it with: apt-get install xz-utils (or: brew install xz)."
+  [ $os != windows ] || packer=''
+  ! $is_release || $is_quick || level=6 deb_compression=(-Zxz -z6)
   [ -z "${SHOAL_KERNELS:-}" ] || [ -d "$SHOAL_KERNELS" ] || fail "SHOAL_KERNELS is '$SHOAL_KERNELS', which is no folder."
   [ -z "${SHOAL_KERNELS:-}" ] || SHOAL_KERNELS=$(cd "$SHOAL_KERNELS" && pwd)
-  if [ "$os-$arch" = linux-x86_64 ] && command -v aarch64-linux-gnu-gcc >/dev/null; then
-    export SHOAL_CROSS_CC=${SHOAL_CROSS_CC-aarch64-linux-gnu-gcc}
-  fi
+  ! $is_release || add_other_platforms
   if [ $os = windows ]; then # Maven runs no shell script there, and packs what it finds.
-    local native=$home/native-bridge/target/classes/native
+    local native=$classes/native
     [ -z "${SHOAL_KERNELS:-}" ] || { mkdir -p "$native" && cp -R "$SHOAL_KERNELS"/. "$native"; }
     [ -f "$native/windows-$arch/shoal.dll" ] || say "the package gets no native kernels, and will be slower. docs/operate/PACKAGES.md says how to add them."
   fi
-  $prepare
+  if ! $is_built && { stale || [ $os = windows ] || [ -n "${SHOAL_KERNELS:-}${SHOAL_CROSS_CC:-}${SHOAL_TARGETS:-}" ]; }; then
+    need_maven cc npm $packer
+    build
+  else
+    [ -f "$jar" ] || fail "there is no shoal.jar to pack. Leave out --as-built."
+    need_tools jdk $packer
+    need_jdk jlink
+  fi
   set -eo pipefail
   umask 022
   version=$("$JAVA_HOME/bin/java" -jar "$jar" --version | tr -d '\r')
@@ -145,12 +160,22 @@ make_packages() { # [--quick] [--as-built]
   mkdir -p "$dist" "$work"
   trap 'rm -rf "$dist"' EXIT # An interrupted run must leave no package that looks whole.
   cp "$jar" "$dist/shoal-$version.jar"
-  say "making the runtime and its AOT caches …"
+  if ! $is_built && [ $os != windows ] && has_tool cc; then
+    say "compiling the native kernels for other processors …"
+    SHOAL_LEVELS=all compile_kernels &
+    compiling=$!
+  fi
+  say "making the runtime …"
   make_folder
   say "packing the archive …"
-  make_archive
+  make_archive &
+  archiving=$!
+  add_kernels "$dist/shoal-$version.jar"
   if [ $os = linux ]; then
     if command -v dpkg-deb >/dev/null; then say "packing the .deb …" && make_deb; else say "no .deb is made, because dpkg-deb is missing."; fi
+  fi
+  wait $archiving
+  if [ $os = linux ] && { $is_release || [ -n "${SHOAL_BASE_IMAGE:-}" ]; }; then
     if command -v buildah >/dev/null; then
       say "building the image …"
       make_image || status=1
@@ -160,7 +185,6 @@ make_packages() { # [--quick] [--as-built]
   fi
   bash "$here/index.sh" "$dist" "$version"
   trap - EXIT
-  [ "$jar" -nt "$home/shoal.args" ] && take_notes # The checkout has a new jar too.
   (cd "$home" && du -m target/dist/* | awk '{ printf "%5d MiB  %s\n", $1, $2 }')
   return $status
 }

@@ -1,4 +1,4 @@
-// Shoal's processes with webtorrent, with coturn, and with faults. BrowserIT runs this under --full.
+// Shoal's processes with webtorrent, with coturn, and with faults. BrowserIT runs this.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,4 +1,4 @@
-// The coordinator's page as a peer, on `shoal up --tracker` with a relay. BrowserIT runs this under --full.
+// The coordinator's page as a peer, on `shoal up --tracker` with a relay. BrowserIT runs this.
 // The argument is a model with a chat template. Screenshots go to verticles/app/target/page.
 
 import assert from "node:assert/strict";

@@ -5,6 +5,7 @@
 # All other files run on any CPU of the architecture. CC names another compiler; what it compiles for is asked of it. SHOAL_CROSS_CC
 # names more compilers, such as aarch64-linux-gnu-gcc: their libraries are built beside, so that one jar serves several platforms.
 # SHOAL_TARGETS does the same with zig, for targets such as x86_64-windows-gnu and aarch64-macos.
+# SHOAL_LEVELS=own leaves out the levels beyond AVX2 that this processor lacks, which take up to three quarters of the time.
 # SHOAL_KERNELS names a folder of <os>-<arch> folders that other machines built from the same sources; they are copied to OUT.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
@@ -62,20 +63,30 @@ target=$out/$os-$arch/$library
 # No contraction: a product and a sum are one rounding only where the source says fma.
 flags="-std=gnu11 ${OPTIMISE:--O3} -fPIC -fvisibility=hidden -ffp-contract=off -fno-math-errno -Wall -Wextra -Werror=implicit-function-declaration"
 stamp=$(cat "$here"/*.c "$here"/*.h "$here"/*.sh "$here"/../kernels/codebooks.h | cksum; version 2>/dev/null | head -n 1)
-if [ -f "$target" ] && [ "$(cat "$work/stamp" 2>/dev/null)" = "$stamp" ]; then
-  others
-  exit 0
+if [ "$(cat "$work/stamp" 2>/dev/null)" != "$stamp" ]; then
+  # Libraries of older sources must not reach the jar.
+  if [ -z "${SHOAL_CROSS:-}" ]; then rm -rf "$out"; else rm -rf "${target%/*}"; fi
+  rm -f "$work"/*.o "$work"/*.log "$work"/stamp
 fi
-# Libraries of older sources must not reach the jar.
-if [ -z "${SHOAL_CROSS:-}" ]; then rm -rf "$out"; else rm -rf "${target%/*}"; fi
 mkdir -p "$work" "$(dirname "$target")" || skip "$work can't be written"
-rm -f "$work"/*.o "$work"/stamp
+
+is_wanted() { # LEVEL
+  [ "${SHOAL_LEVELS:-}" = own ] && [ -z "${SHOAL_CROSS:-}" ] && macros=$(compile -march=native -dM -E -x c /dev/null 2>/dev/null) || return 0
+  case $1:$macros in
+    avxvnni:*__AVXVNNI__* | avx512vnni:*__AVX512VNNI__*) ;;
+    avxvnni:* | avx512vnni:*) return 1 ;;
+  esac
+}
 
 level() { # NAME SOURCE FLAGS…: one level, at the same time as the others; a compiler that doesn't know its flags leaves it out
   name=$1 source=$2
   shift 2
+  if [ ! -f "$work/level-$name.log" ]; then # It has not been compiled from these sources yet.
+    is_wanted "$name" || return 0
+    rm -f "$work/stamp"
+    compile $flags "$@" -DLEVEL="$name" -c "$here/$source" -o "$work/level-$name.o" 2>"$work/level-$name.log" &
+  fi
   levels="$levels $name"
-  compile $flags "$@" -DLEVEL="$name" -c "$here/$source" -o "$work/level-$name.o" 2>"$work/level-$name.log" &
 }
 levels='' hashing=''
 case $os-$arch in
@@ -96,6 +107,10 @@ case $os-$arch in
     ;;
 esac
 wait
+if [ -f "$target" ] && [ -f "$work/stamp" ]; then
+  others
+  exit 0
+fi
 set -- # The arguments collect the objects, whose paths may hold spaces.
 defines=
 for name in $levels; do

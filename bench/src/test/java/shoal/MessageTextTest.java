@@ -75,7 +75,7 @@ class MessageTextTest {
         Path repository = Path.of(System.getProperty("shoal.repository"));
         var found = new TreeSet<String>();
         for (String module : List.of("codec", "native-bridge", "verticles")) {
-            try (Stream<Path> files = Files.walk(repository.resolve(module))) {
+            try (Stream<Path> files = HouseTest.sources(repository.resolve(module))) {
                 for (Path file : files.filter(each -> each.toString().matches(".*/src/main/java/.*\\.java"))
                         .toList()) {
                     if (searchesMessage(Files.readString(file))) {

@@ -204,7 +204,7 @@ class PagesTest {
     private static List<String> textsOfEachClass() throws IOException {
         var classes = new ArrayList<String>();
         for (String module : List.of("codec", "native-bridge", "verticles")) {
-            try (Stream<Path> files = Files.walk(ROOT.resolve(module))) {
+            try (Stream<Path> files = HouseTest.sources(ROOT.resolve(module))) {
                 for (Path file : files.filter(PagesTest::isMainSource).toList()) {
                     String source = Files.readString(file).replaceAll("\"\\s*\\+\\s*\"", "");
                     classes.add(matches(COMMENT_OR_LITERAL, source).stream()
@@ -272,7 +272,7 @@ class PagesTest {
 
     /** The script's usage comment and the parts that it includes name its options. */
     private static List<String> unknownToScript(List<String> words) throws IOException {
-        var scripts = new StringBuilder(page("shoal"));
+        var scripts = new StringBuilder(page("shoal") + page(".ci/suite.sh"));
         try (Stream<Path> files = Files.walk(ROOT.resolve("config"))) {
             for (Path file :
                     files.filter(file -> file.toString().endsWith(".sh")).toList()) {

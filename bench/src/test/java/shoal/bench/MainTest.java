@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,6 +39,8 @@ class MainTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("benches")
     void printsAReportAndWritesItToo(@TempDir Path folder) throws Exception {
         Path file = folder.resolve("reports/matmul.json");
         Run run =

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -13,6 +14,8 @@ import shoal.bridge.make.FileType;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
+@Tag("deep")
+@Tag("benches")
 class PagingPartTest {
     @Test
     void pagedAndWholeAgreeAndBothRatiosAreTold(@TempDir Path folder) throws Exception {

@@ -13,7 +13,8 @@ import tools.jackson.databind.json.JsonMapper;
 
 class PeerPartTest {
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("benches")
     void expertsComeRightFromAnotherProcessAndGiveTheSameBitsThere(@TempDir Path folder) throws Exception {
         Path report = folder.resolve("report.json");
         assertEquals(

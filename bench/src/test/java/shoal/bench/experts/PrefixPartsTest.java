@@ -31,7 +31,8 @@ class PrefixPartsTest {
         assertTrue(run("prefix").at("/ratios/0/value").asDouble() > 0);
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("benches")
     @Test
     void bothAskersAreTold() throws IOException {
         String rows = run("prefill").path("rows").toString();

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -69,6 +70,8 @@ class GpuBenchTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("opencl-models")
     void measuresTinyModels() throws Exception {
         KernelProvider provider = KernelChoice.deviceProviders().stream()
                 .filter(each -> each.readiness() instanceof KernelProvider.Readiness.Ready)

@@ -20,7 +20,6 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Real routers of Linux in network namespaces. Times are not looked at. */
-@Tag("slow")
 class NatIT {
     @TempDir
     Path folder;
@@ -32,6 +31,8 @@ class NatIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("routers")
     void eachPairIsConnectedAndDirectWhereItCanBe() throws Exception {
         Path report = folder.resolve("report.json");
         assertEquals(
@@ -49,11 +50,15 @@ class NatIT {
 
     /** The bench fails if the text differs, or if the layers do not lie in both homes. */
     @Test
+    @Tag("deep")
+    @Tag("routers")
     void routersThatForgetCostNoToken() {
         assertEquals(0, new CommandLine(new NatCommand()).execute("--routers=port", "--parts=forget"));
     }
 
     @Test
+    @Tag("deep")
+    @Tag("routers")
     void theDoctorTellsTheRoutersApartAndFindsANarrowLine() throws Exception {
         try (var lab = new Lab(List.of(Router.values()), 5)) {
             lab.startRelay(folder.resolve("relay"));
@@ -80,6 +85,7 @@ class NatIT {
     }
 
     @Test
+    @Tag("promise")
     void aNodeWithAProfileJoinsFromBehindARouter() throws Exception {
         String secret = "cluster.secretFile=" + Files.writeString(folder.resolve("secret"), "0123456789abcdef0123");
         try (var lab = new Lab(List.of(Router.PORT, Router.SHUT), 5)) {

@@ -44,7 +44,8 @@ class DllamaTest {
 
     /** The program refuses a file with a byte too many or too few. */
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("benches")
     void theProgramItselfRunsTheFiles() throws Exception {
         String binaries = System.getenv("SHOAL_DLLAMA");
         assumeTrue(

@@ -50,6 +50,8 @@ class EngineCommandTest {
 
     @Test
     @DisabledOnOs(OS.WINDOWS)
+    @Tag("deep")
+    @Tag("benches")
     void timesStepsBesideThePeersThatTookEachSize() throws Exception {
         String one = "{\"n_prompt\":1,\"avg_ts\":10}";
         Path good = script(
@@ -79,6 +81,8 @@ class EngineCommandTest {
 
     @Test
     @DisabledOnOs(OS.WINDOWS)
+    @Tag("deep")
+    @Tag("benches")
     void racesOnATinyModel() throws Exception {
         Path good = script(
                 "good",
@@ -117,7 +121,8 @@ class EngineCommandTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("benches")
     @DisabledOnOs(OS.WINDOWS)
     void timesAtDepthOnlyThePeersThatWentThere() throws Exception {
         String prints = "echo '[{\"n_prompt\":8,\"avg_ts\":1},{\"n_gen\":4,%s\"avg_ts\":%d}]'";
@@ -190,6 +195,8 @@ class EngineCommandTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("benches")
     void aTokenReadsOneRowOfGemmasTableForEachLayer() throws IOException {
         RacedModel model = raced("gemma4-tiny", FileType.Q8_0);
         try (ModelFile file = ModelFile.open(model.file())) {

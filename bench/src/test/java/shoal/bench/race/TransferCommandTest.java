@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,6 +29,8 @@ class TransferCommandTest {
     /** The torrent that libtorrent makes of a file has the info-hash and the piece layer that ours has. */
     @ParameterizedTest
     @ValueSource(ints = {1, 16_383, 16_384, 16_385, 65_536, 65_537, 131_072, 3_000_017})
+    @Tag("deep")
+    @Tag("torrents")
     void libtorrentComputesTheSameHashes(int size, @TempDir Path directory) throws Exception {
         String missing = new Rivals.Libtorrent(false, 65_536).whyMissing();
         assumeTrue(missing == null, "libtorrent: " + missing);

@@ -18,7 +18,8 @@ class DhtCommandTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("benches")
     void realProcessesMeetInEveryRound() throws Exception {
         assertEquals(5, measure("--processes 3 --parts processes").get("rows").size());
     }

@@ -15,12 +15,13 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Runs the bench tiny. Its verdict is on tokens and on who computed them, and not on times. */
+@Tag("deep")
+@Tag("benches")
 class GroupBenchIT {
     @TempDir
     Path folder;
 
     @Test
-    @Tag("slow")
     void aGroupGivesTheTokensOfOneNodeWithItsHelperInEach() throws Exception {
         Path report = folder.resolve("report.json");
         int exitCode = new CommandLine(new ServingCommand())

@@ -16,7 +16,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** The bench fails if an answer differs from one process's. Times are not looked at, and so short an answer would be over before a kill. */
-@Tag("slow")
+@Tag("deep")
+@Tag("benches")
 class HomeCommandIT {
     @Test
     void aModelThatNeedsSeveralMachinesIsPulledAndAsked(@TempDir Path folder) throws Exception {

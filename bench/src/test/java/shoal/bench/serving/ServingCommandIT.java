@@ -17,12 +17,13 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** A stage of a tiny swarm is killed once, and its answer is the undisturbed one. Times are not looked at. */
+@Tag("deep")
+@Tag("serving-bench")
 class ServingCommandIT {
     @TempDir
     Path folder;
 
     @Test
-    @Tag("slow")
     void aStageIsKilledAndNothingIsLost() throws Exception {
         Path report = folder.resolve("report.json");
         Path model = Path.of(
@@ -54,7 +55,6 @@ class ServingCommandIT {
     }
 
     @Test
-    @Tag("slow")
     void fairnessMeasuresAnswersBesideALongPromptAndItsNextTurn() throws Exception {
         Path model = folder.resolve("long.gguf");
         var recipe = new Recipe("long", Recipe.Family.LLAMA, 2, 64, 2, 1, 32, 256, 1024, 32_768, 1e6f, 0, 0, 0, true);
@@ -80,7 +80,6 @@ class ServingCommandIT {
     }
 
     @Test
-    @Tag("slow")
     void twoNodesAsShippedAreComparedWithTheEngineAndWithOneNode() throws Exception {
         Path report = folder.resolve("report.json");
         Path model = Path.of(
@@ -105,7 +104,6 @@ class ServingCommandIT {
     }
 
     @Test
-    @Tag("slow")
     void guessesCrossADistanceAndLeaveTheTextAlone() throws Exception {
         Path report = folder.resolve("report.json");
         assertEquals(
@@ -119,7 +117,6 @@ class ServingCommandIT {
     }
 
     @Test
-    @Tag("slow")
     void aSideThatFailsLeavesTheOthersTheirRows() throws Exception {
         Path report = folder.resolve("report.json");
         assertEquals(

@@ -14,7 +14,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The bundled model on a link so slow that its layers travel as long as gigabytes do in a home. */
-@Tag("slow")
+@Tag("deep")
+@Tag("transfers")
 class SlowLinkIT {
     /** Twice the time for which an answer waits while nothing advances. */
     private static final int OUTLASTED_SECONDS = 120;

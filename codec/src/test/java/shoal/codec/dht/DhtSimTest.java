@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -28,6 +29,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
 
+@Tag("network-seeds")
 class DhtSimTest {
     /** The acceptance test: from one bootstrap address, every provider, without and with loss. */
     @ParameterizedTest(name = "{0} nodes, loss {1}, seed {2}")

@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Contact;
@@ -19,6 +20,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Seeds;
 
+@Tag("network-seeds")
 class LookupTest {
     private static final NodeId SELF = new NodeId(Hash256.ZERO);
 

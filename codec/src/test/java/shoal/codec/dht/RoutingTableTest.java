@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Contact;
@@ -18,6 +19,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Seeds;
 
+@Tag("network-seeds")
 class RoutingTableTest {
     static Contact contact(int number) {
         byte[] id = new byte[32];

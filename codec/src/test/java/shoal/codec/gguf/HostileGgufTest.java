@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.base.MalformedException;
 
 /** One named corruption for each bound of the reader, and damage at random. */
+@Tag("parsers")
 class HostileGgufTest {
     /** Puts a GGUF together by the words of its specification, right or wrong; shares no code with the writer. */
     static final class Raw {

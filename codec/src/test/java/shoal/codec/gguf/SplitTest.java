@@ -16,6 +16,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -25,6 +26,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
 
+@Tag("parsers")
 class SplitTest {
     /** Carries a layout out, in memory. */
     static byte[] write(FileLayout layout, List<byte[]> sources) {

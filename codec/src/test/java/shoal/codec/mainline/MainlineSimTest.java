@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.PeerAddress;
@@ -22,6 +23,7 @@ import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.SimNetwork;
 import shoal.codec.sim.Simulation;
 
+@Tag("network-seeds")
 class MainlineSimTest {
     private static final int PORT = 6881;
 

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -26,6 +27,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 /** The rules of docs/operate/MEMBERSHIP.md, by example and in swarms that are split at random. */
+@Tag("serving-seeds")
 class AdministrationTest {
     private static final List<TestKey> KEYS =
             Stream.generate(TestKey::create).limit(12).toList();

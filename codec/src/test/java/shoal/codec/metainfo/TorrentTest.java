@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -29,6 +30,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Against libtorrent: its hashes of generated files, and its verdicts on the torrents of its own test suite. */
+@Tag("parsers")
 class TorrentTest {
     /** What libtorrent accepts and we do not, and why. */
     private static final Map<String, String> STRICTER = Map.of(

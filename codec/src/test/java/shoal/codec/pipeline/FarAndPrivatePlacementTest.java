@@ -13,6 +13,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,6 +22,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.sim.SeedSource;
 
 /** Placement over several homes, and with private layers, at sizes where the search is exact and where it is not. */
+@Tag("serving-seeds")
 final class FarAndPrivatePlacementTest {
     private static final NodeId COORDINATOR = id(-1);
 

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,6 +22,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 
 /** Llama 2 7B in Q4_K_M, roughly: 32 layers of 128 MB, and 16 kB of KV cache a position in each. */
+@Tag("serving-seeds")
 class FittingTest {
     private static final long LAYER_BYTES = 128_000_000;
     private static final long POSITION_BYTES = 16_384;

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.pipeline.Liveness.Bounds;
@@ -19,6 +20,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 
 /** A watcher and the machine that it watches, in virtual time. */
+@Tag("serving-seeds")
 final class LivenessTest {
     private static final long MILLI = 1_000_000;
 

@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash256;
@@ -21,6 +22,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 
 /** Speeds, plans and moves in a swarm whose machines are measured while they are busy with other things. */
+@Tag("serving-seeds")
 final class NoisySpeedsTest {
     private static final double BYTES_PER_SECOND = 1e9;
     private static final long PART = 10_000_000;

@@ -8,11 +8,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 
+@Tag("serving-seeds")
 final class PaceTest {
     /** Other work on the machine, long prompts and single outliers are no reason to move away. */
     @ParameterizedTest

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash256;
@@ -14,6 +15,7 @@ import shoal.codec.base.PictureSpan;
 import shoal.codec.sim.SeedSource;
 
 /** Prompts with pictures whose tokens see each other. The world fails on a slice that ends inside one. */
+@Tag("serving-seeds")
 class PictureSimTest {
     private static PictureSpan picture(int first, int tokens, int content) {
         return new PictureSpan(first, tokens, Hash256.sha256(new byte[] {(byte) content}), true);

@@ -9,10 +9,12 @@ import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.sim.SeedSource;
 
+@Tag("serving-seeds")
 class ReplayLogTest {
     private static final int ROW = 6;
 

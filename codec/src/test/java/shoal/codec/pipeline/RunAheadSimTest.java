@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -17,6 +18,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 
 /** A draft model guesses ahead through stages that are far apart. The model's output is a hash of all inputs, so a stale guess shows. */
+@Tag("serving-seeds")
 class RunAheadSimTest {
     private static final int TOKENS = 400;
 
@@ -166,6 +168,7 @@ class RunAheadSimTest {
         "2, 1, 0.97, 0, 5000, 5.5",
         "2, 2, 0.3, 4000, 5000, 0.98"
     })
+    @Tag("deep")
     void draftsGainWhereTheyCanAndNeverLose(
             int stages, int answers, double right, int modelMicros, int tokenMicros, double leastGain) {
         double[] nanos = new double[2];

@@ -9,6 +9,7 @@ import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -17,6 +18,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 
 /** Many generations over stages that die and links that lose, delay, double and reorder: each says what it would have said alone. */
+@Tag("serving-seeds")
 class SchedulerSimTest {
     @ParameterizedTest
     @SeedSource(value = 2000, quick = 200)

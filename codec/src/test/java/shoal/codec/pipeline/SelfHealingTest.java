@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Epoch;
@@ -21,6 +22,7 @@ import shoal.codec.pipeline.UpkeepWorld.Node;
 import shoal.codec.sim.SeedSource;
 
 /** Machines die, freeze, leave and are removed in virtual time, and {@link Upkeep} keeps the answers going. */
+@Tag("serving-seeds")
 final class SelfHealingTest {
     private static final int NODES = 10;
     private static final int SHARDS = 4;
@@ -57,6 +59,7 @@ final class SelfHealingTest {
 
     @ParameterizedTest
     @SeedSource(value = 30, quick = 4)
+    @Tag("deep")
     void everyShardKeepsItsCopiesThoughMachinesDie(long seed) {
         UpkeepWorld world = swarm(seed, NODES, SHARDS);
         assertTrue(isWell(world), "seed " + seed);

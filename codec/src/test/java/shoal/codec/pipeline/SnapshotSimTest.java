@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.sim.SeedSource;
 
 /** Models with a recurrent state, over stages that refuse every position without a snapshot. */
+@Tag("serving-seeds")
 class SnapshotSimTest {
     private static final int END_OF_MESSAGE = 1000;
 

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash256;
@@ -19,6 +20,7 @@ import shoal.codec.pipeline.PlacementPlanner.Candidate;
 import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 
+@Tag("serving-seeds")
 final class StandingTest {
     private static final NodeId A = node("a");
     private static final NodeId B = node("b");

@@ -9,12 +9,14 @@ import static shoal.codec.relay.TwoHomes.SECOND;
 
 import java.util.List;
 import java.util.function.BiConsumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Endpoint;
 import shoal.codec.relay.PathChoice.Reason;
 import shoal.codec.relay.TwoHomes.Kind;
 import shoal.codec.sim.SeedSource;
 
+@Tag("network-seeds")
 class PathChoiceSimTest {
     /** The silence after which a coordinator gives up a node that serves, without the round trips that it adds. */
     private static final long LOST_NANOS = 700 * MILLI;

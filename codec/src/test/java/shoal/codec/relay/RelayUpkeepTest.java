@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.relay.RelayUpkeep.Effect;
 import shoal.codec.relay.RelayUpkeep.Input;
@@ -14,6 +15,7 @@ import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
 
 /** One machine and one relay in virtual time. */
+@Tag("network-seeds")
 class RelayUpkeepTest {
     private static final class World {
         final Simulation simulation;

@@ -9,10 +9,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Machine;
 
+@Tag("serving-seeds")
 class SimulationTest {
     @Test
     void whatIsDueFirstHappensFirstAndTogetherInOrderOfPlanning() {

@@ -18,6 +18,7 @@ import shoal.codec.swarm.world.Crowd;
 import shoal.codec.swarm.world.SwarmWorld;
 
 /** Whole swarms in virtual time. A failing seed is replayed with -Dshoal.seed. */
+@Tag("download-seeds")
 class DownloadSimTest {
     private static final int PIECE = 64 * 1024;
     private static final long MIB = 1 << 20;
@@ -130,7 +131,7 @@ class DownloadSimTest {
 
     @ParameterizedTest
     @SeedSource(1)
-    @Tag("slow")
+    @Tag("deep")
     void thirtyColdNodesCostTheOriginLittleMoreThanOneCopy(long seed) {
         superSeeds(30, SourceClass.ORIGIN, 24 * MIB, seed);
     }
@@ -384,7 +385,7 @@ class DownloadSimTest {
 
     @ParameterizedTest
     @SeedSource(value = 3, quick = 1)
-    @Tag("slow")
+    @Tag("deep")
     void hundredPeersWithChurnLossAndLiars(long seed) {
         Crowd.Outcome outcome = Crowd.run(seed, 100, 16 * MIB + 77, PIECE);
         System.out.println("100 peers, seed " + seed + ": " + outcome);

@@ -9,10 +9,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.sim.SeedSource;
 
+@Tag("download-seeds")
 class PiecePickerTest {
     private static final BitSet NOTHING = new BitSet();
 

@@ -10,10 +10,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.sim.SeedSource;
 
+@Tag("download-seeds")
 class UploadSchedulerTest {
     private static final long SECOND = 1_000_000_000L;
     private static final UploadScheduler.Settings SETTINGS = new UploadScheduler.Settings(

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash160;
@@ -20,6 +21,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
 
+@Tag("network-seeds")
 class AnnounceSimTest {
     private static final AnnounceRequest REQUEST = new AnnounceRequest(
             Hash160.ofLatin1("\0\u00ff +&%aaaaaaaaaaaaaa"),

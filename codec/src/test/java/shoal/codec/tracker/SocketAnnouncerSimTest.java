@@ -12,11 +12,13 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Throttle;
 import shoal.codec.sim.SeedSource;
 
 /** A seeder of 300 files meets a tracker that dies, hangs and comes back. The tracker checks each message as a strict one would. */
+@Tag("network-seeds")
 class SocketAnnouncerSimTest {
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
     private static final long INTERVAL = 120 * SECOND;

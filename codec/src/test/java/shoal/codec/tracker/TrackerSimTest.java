@@ -16,6 +16,7 @@ import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash160;
@@ -24,6 +25,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
 import shoal.codec.tracker.Tracker.Client;
 
+@Tag("network-seeds")
 class TrackerSimTest {
     private static final long INTERVAL = Duration.ofSeconds(120).toNanos();
     private static final Hash160 FILE = id(-1);

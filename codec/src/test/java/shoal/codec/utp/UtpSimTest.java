@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.ByteWriter;
@@ -23,6 +24,7 @@ import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.SimNetwork;
 import shoal.codec.sim.Simulation;
 
+@Tag("network-seeds")
 class UtpSimTest {
     /** One end. Its clock differs from the other's, and its microseconds wrap within the first seconds. */
     private static final class End {

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.NodeId;
@@ -18,6 +19,7 @@ import shoal.codec.sim.Simulation;
 import shoal.codec.wake.Waking.Effect;
 import shoal.codec.wake.Waking.Input;
 
+@Tag("serving-seeds")
 class WakingSimTest {
     private static final NodeId COMPUTED = NodeId.ofPublicKey(new byte[] {1});
     private static final NodeId SPARE = NodeId.ofPublicKey(new byte[] {2});

@@ -7,12 +7,14 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.lang.foreign.MemorySegment;
 import java.util.HexFormat;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.MalformedException;
 import shoal.codec.sim.SeedSource;
 
+@Tag("serving-seeds")
 class ActivationCodecTest {
     @ParameterizedTest
     @SeedSource(30)

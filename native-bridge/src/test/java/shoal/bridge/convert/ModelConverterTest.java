@@ -16,6 +16,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -85,6 +86,8 @@ class ModelConverterTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("families")
     void convertingToATypeEqualsQuantisingAfterwards() throws Exception {
         var checkpoint = new TinyCheckpoint(temp, "llama3.1");
         Path published = Files.write(temp.resolve("published.gguf"), checkpoint.convert(null));

@@ -19,6 +19,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -94,6 +95,8 @@ final class PagedModelTest {
 
     @ParameterizedTest
     @MethodSource("mixtures")
+    @Tag("deep")
+    @Tag("families")
     void everyFamilyGivesTheSameLogitsWithinEveryLimit(String recipe) throws IOException {
         try (ModelFile file = model(recipe)) {
             float[] expected = logits(file);

@@ -155,7 +155,8 @@ final class ArrivingModelTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("families")
     @ParameterizedTest
     @MethodSource("recipes")
     void everyFamilyGivesTheSameBits(String recipe) throws IOException {

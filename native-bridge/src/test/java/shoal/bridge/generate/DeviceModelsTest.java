@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -34,12 +35,14 @@ import shoal.codec.wire.SamplingState;
 import tools.jackson.databind.JsonNode;
 
 /** Whole models on a device: the ids that the CPU and llama.cpp give, whatever the chunks and stages. */
+@Tag("deep")
+@Tag("opencl-models")
 class DeviceModelsTest {
     private static final String PROMPT =
             "Once upon a time, a little girl named Mina lived in a small town. Mina wanted to";
 
     /** Of the twelve prompts that the references have; the rest would say the same, slowly, where the device is a CPU. */
-    private static final int PROMPTS = Boolean.getBoolean("shoal.exhaustive") ? 6 : 2;
+    private static final int PROMPTS = 6;
 
     private Kernels kernels;
 

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -36,6 +37,7 @@ class ForkTest {
 
     @ParameterizedTest
     @EnumSource(CacheType.class)
+    @Tag("kernels")
     void forksAreAsIfAlone(CacheType type) throws IOException {
         KernelSettings settings = new KernelSettings(null, 2);
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
@@ -44,6 +46,8 @@ class ForkTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("opencl-models")
     void onADeviceToo() throws IOException {
         try (Kernels kernels = Devices.open()) {
             checkForks(StageSettings.of(kernels), STEPS / 6);

@@ -41,6 +41,7 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 
 /** How the work is cut changes no bit: stages, chunks, threads, kernels, neighbours in a batch. */
+@Tag("kernels")
 class InvarianceTest {
     private static final String PROMPT =
             "Once upon a time, a little girl named Mina lived in a small town. Mina wanted to";
@@ -88,6 +89,7 @@ class InvarianceTest {
 
     @ParameterizedTest
     @EnumSource(CacheType.class)
+    @Tag("deep")
     void cutsChangeNothingWithAnyCache(CacheType type) throws IOException {
         try (ModelFile model = model("stories-q4_0.gguf");
                 Kernels scalar = open("scalar", 1)) {
@@ -129,7 +131,7 @@ class InvarianceTest {
     }
 
     @ParameterizedTest
-    @Tag("slow")
+    @Tag("deep")
     @ValueSource(strings = {"stories-q8_0.gguf", "stories-q4_0.gguf", "stories-moe-q8_0.gguf", "stories-f16.gguf"})
     void theOracleAgrees(String name) throws IOException {
         try (ModelFile model = model(name);

@@ -12,6 +12,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -96,7 +97,7 @@ class LargeActivationsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"cpu", "vector", "device", "cuda stand-in"})
+    @ValueSource(strings = {"cpu", "vector"})
     void everyCacheTypeAgreesWithTheOracle(String name) throws Exception {
         try (var model = withOutliers();
                 Kernels oracle = kernels("scalar");
@@ -130,7 +131,7 @@ class LargeActivationsTest {
 
     /** The weights are quantised, because rounding activations to 8 bits for them must not hide the overflow. */
     @ParameterizedTest
-    @ValueSource(strings = {"cpu", "vector", "device", "cuda stand-in"})
+    @ValueSource(strings = {"cpu", "vector"})
     void keysAndValuesBeyondTheCacheAreRefusedWithARemedyThatWorks(String name) throws Exception {
         try (Kernels oracle = kernels("scalar");
                 Kernels kernels = kernels(name)) {
@@ -155,6 +156,15 @@ class LargeActivationsTest {
                 }
             }
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"device", "cuda stand-in"})
+    @Tag("deep")
+    @Tag("opencl-models")
+    void devicesAgreeAndRefuseToo(String name) throws Exception {
+        everyCacheTypeAgreesWithTheOracle(name);
+        keysAndValuesBeyondTheCacheAreRefusedWithARemedyThatWorks(name);
     }
 
     private static void assertNames(String remedy, MalformedException failure) {

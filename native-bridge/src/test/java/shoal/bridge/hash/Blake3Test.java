@@ -8,12 +8,14 @@ import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import tools.jackson.databind.JsonNode;
 
 /** Against values made by b3sum, and all providers of this machine against one another. */
+@Tag("kernels")
 class Blake3Test {
     private static final int CHUNK = ChunkHasher.CHUNK_BYTES;
     private static final long SEED = Long.getLong("shoal.seed", 20_261);

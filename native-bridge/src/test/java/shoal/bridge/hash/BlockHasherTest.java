@@ -15,6 +15,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -23,6 +24,7 @@ import shoal.codec.metainfo.Pieces;
 import tools.jackson.databind.JsonNode;
 
 /** All providers of this machine against reference values made by OpenSSL, and against the JDK one block at a time. */
+@Tag("kernels")
 class BlockHasherTest {
     private static final int BLOCK = Pieces.BLOCK_SIZE;
     private static final long SEED = Long.getLong("shoal.seed", 20_261);

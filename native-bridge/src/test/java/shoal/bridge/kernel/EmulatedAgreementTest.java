@@ -29,7 +29,8 @@ import shoal.codec.gguf.GgmlType;
  * The machine code for ARM and for AVX-512 against the plain loops, to the bit, run by emulators. Where it runs by itself
  * {@link NativeAgreementTest} holds it to more.
  */
-@Tag("slow")
+@Tag("deep")
+@Tag("emulators")
 class EmulatedAgreementTest {
     private static final String COMPILER = "aarch64-linux-gnu-gcc";
     private static final String EMULATOR = "qemu-aarch64";

@@ -33,6 +33,8 @@ import shoal.bridge.kernel.vector.VectorOperations;
 import shoal.codec.gguf.GgmlType;
 
 /** The vector kernels give the oracle's results to the last bit, at odd sizes, for any vector width and any number of threads. */
+@Tag("deep")
+@Tag("kernels")
 class KernelAgreementTest {
     private static final ValueLayout.OfShort SHORT =
             ValueLayout.JAVA_SHORT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
@@ -93,7 +95,6 @@ class KernelAgreementTest {
 
     /** C1 gives up on a loop that asks for too much, C2 then never sees it, and it is five hundred times slower. */
     @Test
-    @Tag("slow")
     void noLoopIsTooLargeToBeCompiled() throws Exception {
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -122,7 +123,7 @@ class KernelAgreementTest {
     static IntStream vectorBytes() {
         return IntStream.of(16, 32, 64)
                 .filter(bytes ->
-                        bytes == 16 || Boolean.getBoolean("shoal.full") && 8 * bytes <= VectorOperations.vectorBits());
+                        bytes == 16 || Boolean.getBoolean("shoal.deep") && 8 * bytes <= VectorOperations.vectorBits());
     }
 
     /** Other vector widths need another JVM: this one's width is fixed. */

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -29,6 +30,7 @@ import shoal.bridge.library.NativeLibrary;
 import shoal.codec.gguf.GgmlType;
 
 /** The kernels in C against the plain loops, to the bit: each type, with each instruction set that was built and runs here. */
+@Tag("kernels")
 class NativeAgreementTest {
     private static final long SEED = Long.getLong("shoal.seed", 20_262);
     private static final ScalarOperations SCALAR = new ScalarOperations();
@@ -118,6 +120,7 @@ class NativeAgreementTest {
     /** Rows so long that small batches take bands, with a last strip and a last band that are not full. */
     @ParameterizedTest(allowZeroInvocations = true)
     @MethodSource("levelsAndTypes")
+    @Tag("deep")
     void multipliesEveryBatchSizeAsTheOracle(InstructionSet level, GgmlType type) {
         HostOperations operations = operations(level);
         Random random = new Random(SEED);
@@ -135,6 +138,7 @@ class NativeAgreementTest {
     /** The greatest products that there are, all of one sign: sums that are kept in few bits must not overflow. */
     @ParameterizedTest(allowZeroInvocations = true)
     @MethodSource("levelsAndTypes")
+    @Tag("deep")
     void addsTheGreatestLevelsAsTheOracle(InstructionSet level, GgmlType type) {
         HostOperations operations = operations(level);
         int columns = 1024;
@@ -162,6 +166,7 @@ class NativeAgreementTest {
     /** Whole and partial tiles of queries and of columns, one page and many; sizes that C leaves to others; windows, caps, sinks. */
     @ParameterizedTest(allowZeroInvocations = true)
     @MethodSource("levels")
+    @Tag("deep")
     void attendsAsTheOracle(InstructionSet level) {
         try (Kernels oracle = new HostKernels("scalar", SCALAR, 1);
                 Kernels kernels = new HostKernels("native", operations(level), 2);
@@ -191,6 +196,7 @@ class NativeAgreementTest {
     /** The heads of published models: every size of a tile, and one token's heads cut over threads. */
     @ParameterizedTest(allowZeroInvocations = true)
     @MethodSource("levels")
+    @Tag("deep")
     void attendsAsTheOracleWithAnyGroupOfHeads(InstructionSet level) {
         try (Kernels oracle = new HostKernels("scalar", SCALAR, 1);
                 Kernels two = new HostKernels("native", operations(level), 2);

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,6 +53,8 @@ class ModelQuantizerTest {
                 "Q5_K_M | 5d4ad051fa35b6ad78ff7ec3894e77eaf0450cdbe38cfe02676ae4caaa861c19",
                 "Q6_K | b70b4532334f68c23f0d97d54e1c520abec4aa0183d9f3f472c3b045dccd6c4c",
             })
+    @Tag("deep")
+    @Tag("families")
     void mixturesAreThose(String type, String sha256) throws Exception {
         Path out = folder.resolve("out.gguf");
         quantise(SharedData.file("models/stories-f16.gguf"), out, type, false, false, 2);

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -50,12 +51,14 @@ class RandomModelTest {
 
     @ParameterizedTest
     @MethodSource("tinyOnes")
+    @Tag("promise")
     void everyFamilyGenerates(String name, FileType type) throws Exception {
         generates(name, type, false);
     }
 
     @ParameterizedTest
     @EnumSource(FileType.class)
+    @Tag("promise")
     void everyTypeGenerates(FileType type) throws Exception {
         generates("llama-tiny", type, true);
         generates("mixtral-tiny", type, false);

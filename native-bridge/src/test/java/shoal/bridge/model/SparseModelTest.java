@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +41,8 @@ class SparseModelTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"stories-q8_0.gguf", "stories-q4_0.gguf", "stories-moe-q8_0.gguf", "stories-f16.gguf"})
+    @Tag("deep")
+    @Tag("families")
     void aSparseFileGivesTheSameBits(String name) throws IOException {
         Path whole = SharedData.file("models/" + name);
         var settings = new KernelSettings("vector", 2);

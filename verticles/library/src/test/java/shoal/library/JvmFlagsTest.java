@@ -16,7 +16,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A program needs no JVM flag, and hears nothing from the library but the JVM's own warning. */
-@Tag("slow")
+@Tag("deep")
+@Tag("kernels")
 @Timeout(300)
 final class JvmFlagsTest {
     /** It never closes its model, and must end all the same. */

@@ -8,12 +8,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.sim.SeedSource;
 
+@Tag("network-seeds")
 class PopulationTest {
     private static final int NODES = 1000;
 
     /** One network serves all aims, since growing it is half the cost. So its churn comes on top of the liars. */
     @ParameterizedTest
-    @Tag("slow")
+    @Tag("deep")
     @SeedSource(3)
     void aThousandNodesFindTheirRecordsAmongLiarsAndUnderChurn(long seed) {
         var population = new Population(seed, NODES, List.of(Liars.Lie.EACH_OTHER));

@@ -1,9 +1,12 @@
 package shoal.bridge.kernel.cuda;
 
+import org.junit.jupiter.api.Tag;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.device.DeviceAttentionTest;
 
 /** As {@link CudaKernelsTest}, attention. */
+@Tag("deep")
+@Tag("cuda")
 class CudaAttentionTest extends DeviceAttentionTest {
     /** Tensor cores take activations as F16 or BF16. */
     @Override

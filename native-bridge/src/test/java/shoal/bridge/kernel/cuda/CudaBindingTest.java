@@ -6,6 +6,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.CacheShape;
@@ -25,6 +26,8 @@ import shoal.bridge.kernel.device.DeviceKernels;
  * The calls of CUDA against a stand-in library that checks what it is given: that every parameter arrives
  * where cuda.h has it. It says nothing of a GPU.
  */
+@Tag("deep")
+@Tag("cuda")
 class CudaBindingTest {
     @Test
     void everyParameterArrives(@TempDir Path directory) throws Exception {

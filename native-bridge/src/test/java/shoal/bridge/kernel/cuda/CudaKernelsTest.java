@@ -9,6 +9,7 @@ import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -29,6 +30,8 @@ import shoal.codec.gguf.GgmlType;
  * The same on CUDA's side: its calls, its graphs, and the kernels that only NVIDIA's GPUs have, compiled for the CPU. Whether a GPU
  * does as it is documented to, only a GPU can tell.
  */
+@Tag("deep")
+@Tag("cuda")
 class CudaKernelsTest extends DeviceKernelsTest {
     private DeviceKernels kernels;
 

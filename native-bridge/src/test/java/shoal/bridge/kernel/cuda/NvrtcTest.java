@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -14,6 +15,8 @@ import shoal.bridge.kernel.device.KernelUnit;
 import shoal.codec.gguf.GgmlType;
 
 /** NVIDIA's compiler takes all kernels; it needs no GPU for that. Skipped where there is no NVRTC. */
+@Tag("deep")
+@Tag("nvidia")
 class NvrtcTest {
     private static Nvrtc compiler() {
         Nvrtc found = Nvrtc.find();
@@ -46,10 +49,8 @@ class NvrtcTest {
         assertTrue(compiler().ptx(new KernelUnit.Hybrid(), 90).contains(".entry attend_rows("));
     }
 
-    /** Without --full, one quantised type and one of 16 bits stand for the others. */
     static Stream<String> types() {
-        return Stream.of("Q4_K", "BF16", "Q8_0", "Q6_K", "Q5_1", "MXFP4", "F16", "F32")
-                .limit(Boolean.getBoolean("shoal.full") ? Long.MAX_VALUE : 2);
+        return Stream.of("Q4_K", "BF16", "Q8_0", "Q6_K", "Q5_1", "MXFP4", "F16", "F32");
     }
 
     @ParameterizedTest

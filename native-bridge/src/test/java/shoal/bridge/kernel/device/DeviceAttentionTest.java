@@ -30,6 +30,8 @@ import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 
 /** Attention on a device is close to the oracle's, and the same to the last bit however a prompt is cut and whatever stands beside it. */
+@Tag("deep")
+@Tag("opencl")
 public class DeviceAttentionTest extends DeviceTesting {
     private static final List<Op.Scores> SCORES = List.of(
             Op.Scores.scaled(0.37f),
@@ -180,7 +182,6 @@ public class DeviceAttentionTest extends DeviceTesting {
 
     /** So long that several groups share a head, where tokens are few: more than two partitions, and a window that begins within one. */
     @Test
-    @Tag("slow")
     void longContextsDoNotDependOnHowTheyAreShared() {
         int width = 6 * 16;
         int positions = 540;

@@ -12,6 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -25,6 +26,8 @@ import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.TopLogits;
 
 /** The highest logits of a row, picked on the device, are those that sorting finds, ties by the lower id. */
+@Tag("deep")
+@Tag("opencl")
 public class DeviceChoicesTest extends DeviceTesting {
     private static Program head(int vocabulary) {
         return (_, _, _) -> {

@@ -13,6 +13,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -31,14 +32,13 @@ import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
 
 /** Every operation on a device is close to the oracle's, and the same to the last bit whatever stands beside it. */
+@Tag("deep")
+@Tag("opencl")
 public class DeviceKernelsTest extends DeviceTesting {
     private static final int HIDDEN = 96;
 
-    /** Each type is compiled by itself, so without --full one type of each layout stands for the others. */
     public static Set<GgmlType> types() {
-        return Boolean.getBoolean("shoal.full")
-                ? EnumSet.copyOf(new ScalarOperations().types())
-                : EnumSet.of(GgmlType.F32, GgmlType.F16, GgmlType.Q8_0, GgmlType.Q4_K, GgmlType.MXFP4, GgmlType.IQ2_XS);
+        return EnumSet.copyOf(new ScalarOperations().types());
     }
 
     @Test

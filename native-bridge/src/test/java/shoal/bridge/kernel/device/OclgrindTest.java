@@ -29,13 +29,14 @@ import shoal.codec.gguf.GgmlType;
 import shoal.codec.wire.Sampling;
 
 /** PoCL runs a group's items in turn, so it hides races. Oclgrind simulates a device, and reports data races, accesses out of bounds, and barriers that only some items reach. */
-@Tag("slow")
+@Tag("deep")
+@Tag("opencl")
 class OclgrindTest {
     private static final Path LIBRARY = Path.of("/usr/lib/oclgrind/liboclgrind-rt.so");
 
     @Test
     void theKernelsHaveNoRaceAndStayInBounds(@TempDir Path cache) throws Exception {
-        assumeTrue(Files.exists(LIBRARY), "Oclgrind is not installed; .ci/run does that");
+        assumeTrue(Files.exists(LIBRARY), "Oclgrind is not installed; .ci/install.sh oclgrind does that");
         var builder = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "--enable-native-access=ALL-UNNAMED",

@@ -9,6 +9,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -22,6 +23,8 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 
 /** Stages share the memory of devices, and move between them and the CPU in the middle of a sequence. */
+@Tag("deep")
+@Tag("ggml")
 public class DeviceSharesTest {
     private static final int UNTIL_IDLE = DeviceShares.IDLE_BATCHES;
 

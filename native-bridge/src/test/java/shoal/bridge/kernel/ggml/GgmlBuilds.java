@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** The builds of ggml that .ci/run installs. A test is skipped where its build is missing. */
+/** The builds of ggml that .ci/install.sh installs. A test is skipped where its build is missing. */
 public enum GgmlBuilds {
     OLDEST("ollama-0.24.0", "cpu"),
     NEWEST("ggml-" + Ggml.NEWEST_TESTED, "cpu"),
@@ -29,7 +29,7 @@ public enum GgmlBuilds {
     }
 
     public static Map<String, String> lavapipe() {
-        assumeTrue(Files.isDirectory(LAVAPIPE), "lavapipe is missing; .ci/ggml.sh installs it");
+        assumeTrue(Files.isDirectory(LAVAPIPE), "lavapipe is missing; .ci/install.sh lavapipe installs it");
         return Map.of(
                 "LD_LIBRARY_PATH",
                 LAVAPIPE + "/lib",
@@ -62,7 +62,7 @@ public enum GgmlBuilds {
     public GgmlKernels open(long limitBytes, boolean importsFiles) {
         List<GgmlFiles> found =
                 GgmlFiles.find(Map.of(GgmlFiles.VARIABLE, CACHE.resolve(folder).toString()));
-        assumeTrue(!found.isEmpty(), folder + " is missing; .ci/run installs it");
+        assumeTrue(!found.isEmpty(), folder + " is missing; .ci/install.sh ggml ollama installs it");
         GgmlFiles files = found.getFirst();
         // Builds for other processors round in other ways, and may then choose another expert.
         files.backends()

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,6 +22,8 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 
 /** A stage's graphs and passes. */
+@Tag("deep")
+@Tag("ggml")
 class GgmlStageTest {
     static ModelFile file(String name) throws IOException {
         return ModelFile.open(SharedData.file("testdata/" + name + ".gguf"));

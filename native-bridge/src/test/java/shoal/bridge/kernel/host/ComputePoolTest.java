@@ -11,11 +11,13 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Phaser;
 import java.util.concurrent.atomic.AtomicIntegerArray;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import shoal.bridge.cpu.Throttle;
 
 @Timeout(60)
+@Tag("kernels")
 class ComputePoolTest {
     @Test
     void eachPlaceIsInOneRangeAndNoneButTheLastIsSmall() {

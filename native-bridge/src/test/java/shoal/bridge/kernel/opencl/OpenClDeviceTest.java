@@ -5,12 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.device.KernelCache;
 
+@Tag("deep")
+@Tag("opencl")
 class OpenClDeviceTest {
     /** The driver is real, and is described as a GPU of so many MiB. */
     @ParameterizedTest

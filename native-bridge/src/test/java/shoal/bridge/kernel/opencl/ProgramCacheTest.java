@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.DeviceInfo;
@@ -19,6 +20,8 @@ import shoal.bridge.kernel.device.KernelUnit;
 import shoal.codec.gguf.GgmlType;
 
 /** The other tests bypass this cache under PoCL, so here a real driver writes and reads its binaries. */
+@Tag("deep")
+@Tag("opencl")
 class ProgramCacheTest {
     @TempDir
     Path directory;

@@ -123,7 +123,8 @@ class AdapterTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("opencl-models")
     @Test
     void soItDoesOnDevices() throws IOException {
         Path base = References.made("llama-tiny");

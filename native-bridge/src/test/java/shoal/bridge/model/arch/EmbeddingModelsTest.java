@@ -93,7 +93,8 @@ class EmbeddingModelsTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("opencl-models")
     @ParameterizedTest
     @CsvSource({"gemma-embedding-dense,vector", "bert,opencl", "qwen3-embedding,opencl"})
     void runsWithOtherKernels(String name, String provider) throws IOException {

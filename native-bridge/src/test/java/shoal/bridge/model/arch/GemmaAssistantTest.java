@@ -106,7 +106,8 @@ class GemmaAssistantTest {
         assertAsRecorded(cpu, 1e-4, LAYERS - 1);
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("ggml")
     @Test
     void soDoesGgml() throws Exception {
         try (Kernels ggml = GgmlBuilds.NEWEST.open(Long.MAX_VALUE)) {
@@ -128,9 +129,21 @@ class GemmaAssistantTest {
                 assertArrayEquals(whole, logitsOfThirdGuess(chain, text(50), 0, 7, null), "cut " + cut);
             }
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"gemma4-tiny", "gemma4-moe-tiny"})
+    @Tag("deep")
+    @Tag("opencl-models")
+    void aDeviceGuessesAsTheCpu(String recipe) throws Exception {
+        TensorSource source = model(recipe).source();
         try (Kernels device = Devices.open();
+                var onCpu = new Chain(source, StageSettings.of(cpu));
                 var chain = new Chain(source, StageSettings.of(device))) {
-            assertArrayEquals(whole, logitsOfThirdGuess(chain, text(50), 0, 7, null), 1e-3f);
+            assertArrayEquals(
+                    logitsOfThirdGuess(onCpu, text(50), 0, 7, null),
+                    logitsOfThirdGuess(chain, text(50), 0, 7, null),
+                    1e-3f);
         }
     }
 

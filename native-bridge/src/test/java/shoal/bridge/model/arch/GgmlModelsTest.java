@@ -10,6 +10,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -31,6 +32,8 @@ import shoal.bridge.model.StageSettings;
 import tools.jackson.databind.JsonNode;
 
 /** Every reference model on ggml's devices. */
+@Tag("deep")
+@Tag("ggml")
 class GgmlModelsTest {
     /** Of the largest logit. It is the references' tolerance for F16, in which ggml looks up GELU and Vulkan multiplies. */
     private static final double TOLERANCE = 6e-3;

@@ -25,7 +25,8 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.StageSettings;
 
 /** ggml's Vulkan kernels on lavapipe. They run in another process, since the driver needs its own environment and C++ library. */
-@Tag("slow")
+@Tag("deep")
+@Tag("ggml")
 class GgmlVulkanTest {
     @Test
     void computesEveryModelWithTheValidationLayersSilent() throws Exception {

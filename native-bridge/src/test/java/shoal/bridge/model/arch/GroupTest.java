@@ -24,6 +24,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
@@ -62,9 +63,10 @@ import shoal.codec.group.Serves;
 /** A group gives the bits of one process, whatever its size and whenever a helper dies. Each helper has only its own rows. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(300)
+@Tag("tensor-parallel")
 class GroupTest {
     private static final int CONTEXT = 256;
-    private static final boolean FULL = Boolean.getBoolean("shoal.full");
+    private static final boolean IS_DEEP = Boolean.getBoolean("shoal.deep");
 
     private final HostKernels cpu = cpu(1);
 
@@ -258,6 +260,7 @@ class GroupTest {
     }
 
     @TestFactory
+    @Tag("deep")
     Stream<DynamicTest> everyFamilyGivesTheBitsOfOneProcess() {
         return tiny().stream()
                 .map(recipe -> DynamicTest.dynamicTest(recipe.name(), () -> {
@@ -293,7 +296,7 @@ class GroupTest {
                         .valueStream()
                         .map(model -> from + model.get("file").asString()))
                 .distinct()
-                .filter(name -> FULL || name.matches(".*(e2b|nextn|longrope|kimi).*"))
+                .filter(name -> IS_DEEP || name.matches(".*(e2b|nextn|longrope|kimi).*"))
                 .map(name -> DynamicTest.dynamicTest(name, () -> {
                     try (ModelFile file = ModelFile.open(SharedData.file(name))) {
                         compare(file, settings(), GroupTest::session, 2, 3);
@@ -355,9 +358,9 @@ class GroupTest {
 
     /** Its weights are F32, because a last bit that differs could tip the rounding of quantised activations. */
     @TestFactory
+    @Tag("deep")
     Stream<DynamicTest> aGpuHelpsBesideCpus() {
         return Stream.of("gpt-oss-tiny", "gemma4-moe-tiny")
-                .limit(FULL ? 2 : 1)
                 .map(name -> DynamicTest.dynamicTest(name, () -> {
                     var settings = new StageSettings(cpu, CONTEXT);
                     try (ModelFile file = random(Recipe.of(name), FileType.F32);
@@ -379,16 +382,18 @@ class GroupTest {
 
     /** A short prompt has each kind of message that a family sends. */
     @TestFactory
+    @Tag("deep")
     Stream<DynamicTest> aHelperMayDieAtEveryMessage() {
-        return (FULL ? tiny().stream().map(Recipe::name) : Stream.of("llama-tiny", "qwen35moe-tiny"))
+        return (IS_DEEP ? tiny().stream().map(Recipe::name) : Stream.of("llama-tiny", "qwen35moe-tiny"))
                 .map(name -> DynamicTest.dynamicTest(name, () -> killAtEveryMessage(name, 3)));
     }
 
     /** A prompt of 96 tokens is cut in two halves, whose messages overlap. Recurrent layers carry a state from one to the other. */
     @TestFactory
+    @Tag("deep")
     Stream<DynamicTest> aHelperMayDieBetweenTheHalvesOfAPrompt() {
         return Stream.of("llama-tiny", "qwen35moe-tiny", "nemotron_h-tiny")
-                .limit(FULL ? 3 : 1)
+                .limit(IS_DEEP ? 3 : 1)
                 .map(name -> DynamicTest.dynamicTest(name, () -> killAtEveryMessage(name, 96)));
     }
 
@@ -406,7 +411,7 @@ class GroupTest {
             List<float[]> alone = work.apply(chain);
             boolean died = true;
             // An odd step lets both helpers die.
-            int step = Boolean.getBoolean("shoal.exhaustive") || recipe.equals("llama-tiny") ? 1 : 5;
+            int step = IS_DEEP || recipe.equals("llama-tiny") ? 1 : 5;
             for (int message = recipe.length() % step; died; message += step) {
                 try (var group = new Group(file, chain.last(), settings(), Deal.even(3))) {
                     QueueMesh victim = group.meshes.get(1 + message % 2);

@@ -129,6 +129,8 @@ class HybridFamiliesTest {
     }
 
     @TestFactory
+    @Tag("deep")
+    @Tag("families")
     Stream<DynamicTest> allCpuKernelsAndAllCutsGiveTheSameBits() {
         return each((file, model) -> {
             int[] tokens = Arrays.copyOf(tokens(longPrompt(model)), 35);
@@ -159,6 +161,8 @@ class HybridFamiliesTest {
     }
 
     @TestFactory
+    @Tag("deep")
+    @Tag("opencl-families")
     Stream<DynamicTest> aDeviceGivesTheReferenceWithOneLayerInEachStage() {
         return each((file, model) -> {
             try (var chain = new Chain(file, StageSettings.of(device()), everyCut(file))) {
@@ -171,8 +175,9 @@ class HybridFamiliesTest {
         });
     }
 
-    @Tag("slow")
     @TestFactory
+    @Tag("deep")
+    @Tag("cuda")
     Stream<DynamicTest> theStandInForCudaGivesTheReference() {
         return each(
                 (file, model) -> {
@@ -188,23 +193,24 @@ class HybridFamiliesTest {
                 "glm5-next");
     }
 
-    @Tag("slow")
     @TestFactory
+    @Tag("deep")
+    @Tag("opencl-families")
     Stream<DynamicTest> aDeviceGivesAllReferences() {
-        return each(
-                (file, model) -> {
-                    try (var chain = new Chain(file, StageSettings.of(device()))) {
-                        model.get("prompts").forEach(prompt -> compare(chain, prompt, Integer.MAX_VALUE));
-                    }
-                    Chain.assertClose(
-                            longPrompt(model).get("exact").get("logits"),
-                            logits(file, device(), tokens(longPrompt(model)), everyCut(file)),
-                            6e-3);
-                },
-                References.SAMPLE);
+        return each((file, model) -> {
+            try (var chain = new Chain(file, StageSettings.of(device()))) {
+                model.get("prompts").forEach(prompt -> compare(chain, prompt, Integer.MAX_VALUE));
+            }
+            Chain.assertClose(
+                    longPrompt(model).get("exact").get("logits"),
+                    logits(file, device(), tokens(longPrompt(model)), everyCut(file)),
+                    6e-3);
+        });
     }
 
     @TestFactory
+    @Tag("deep")
+    @Tag("families")
     Stream<DynamicTest> goBackToSnapshots() {
         return each((file, model) -> {
             goBack(file, cpu, tokens(longPrompt(model)));
@@ -213,6 +219,8 @@ class HybridFamiliesTest {
     }
 
     @TestFactory
+    @Tag("deep")
+    @Tag("opencl-families")
     Stream<DynamicTest> goBackToSnapshotsOnADeviceThatSharesTheStage() {
         return each(
                 (file, model) -> goBack(
@@ -326,10 +334,14 @@ class HybridFamiliesTest {
 
     @TestFactory
     Stream<DynamicTest> draftBlocksGiveTheReferenceLogits() {
-        return each((file, model) -> {
-            compareDrafts(file, cpu, model, TOLERANCE);
-            compareDrafts(file, device(), model, TOLERANCE);
-        });
+        return each((file, model) -> compareDrafts(file, cpu, model, TOLERANCE));
+    }
+
+    @TestFactory
+    @Tag("deep")
+    @Tag("opencl-families")
+    Stream<DynamicTest> draftBlocksDoSoOnADevice() {
+        return each((file, model) -> compareDrafts(file, device(), model, TOLERANCE));
     }
 
     static void compareDrafts(ModelFile file, Kernels kernels, JsonNode model, double tolerance) {

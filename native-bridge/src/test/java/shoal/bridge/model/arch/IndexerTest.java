@@ -10,6 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
@@ -54,15 +55,23 @@ class IndexerTest {
 
     @Test
     void aChoiceBeyondTheTextMeansItsEnd() throws IOException {
-        List<Supplier<Kernels>> all = List.of(
-                () -> EmbeddingChain.kernels("cpu"), Devices::open, () -> GgmlBuilds.NEWEST.open(Long.MAX_VALUE));
-        for (Supplier<Kernels> open : all) {
-            try (Kernels kernels = open.get();
-                    ModelFile file = ModelFile.open(References.made("glm-dsa-tiny"));
-                    Stage stage = Architectures.open(file, new LayerRange(2, 3), StageSettings.of(kernels))) {
-                assertArrayEquals(logitsWithChoice(stage, 39), logitsWithChoice(stage, 1e9f));
-                assertArrayEquals(logitsWithChoice(stage, 0), logitsWithChoice(stage, -5));
-            }
+        assertChoicesEndWithTheText(() -> EmbeddingChain.kernels("cpu"));
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("opencl-models")
+    void soItDoesOnDevices() throws IOException {
+        assertChoicesEndWithTheText(Devices::open);
+        assertChoicesEndWithTheText(() -> GgmlBuilds.NEWEST.open(Long.MAX_VALUE));
+    }
+
+    private static void assertChoicesEndWithTheText(Supplier<Kernels> open) throws IOException {
+        try (Kernels kernels = open.get();
+                ModelFile file = ModelFile.open(References.made("glm-dsa-tiny"));
+                Stage stage = Architectures.open(file, new LayerRange(2, 3), StageSettings.of(kernels))) {
+            assertArrayEquals(logitsWithChoice(stage, 39), logitsWithChoice(stage, 1e9f));
+            assertArrayEquals(logitsWithChoice(stage, 0), logitsWithChoice(stage, -5));
         }
     }
 

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -83,7 +84,7 @@ class OlderFormsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"scalar", "vector", "fastest", "device"})
+    @ValueSource(strings = {"scalar", "vector", "fastest"})
     void oneMatrixMayHoldQueriesKeysAndValues(String kernels) throws IOException {
         settings = kernels.equals("device")
                 ? Devices.settings()
@@ -93,6 +94,13 @@ class OlderFormsTest {
         assertArrayEquals(usual, logits(), "with three biases");
         fuse("bias");
         assertArrayEquals(usual, logits(), "with one bias");
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("opencl-models")
+    void soItMayOnADevice() throws IOException {
+        oneMatrixMayHoldQueriesKeysAndValues("device");
     }
 
     private void fuse(String ending) {

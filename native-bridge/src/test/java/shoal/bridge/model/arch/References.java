@@ -23,13 +23,6 @@ final class References {
 
     static final String ASSISTANT = "gemma4-assistant";
 
-    /**
-     * A pattern for the models of the dearest test on an emulated device: one for each kind of layer. Cheaper tests give every model to
-     * the same kernels.
-     */
-    static final String SAMPLE =
-            Boolean.getBoolean("shoal.exhaustive") ? ".*" : "qwen35moe|deepseek2|gemma4-e2b|nemotron_h|glm5-next";
-
     private static final Map<String, Path> MADE = new ConcurrentHashMap<>();
 
     interface Check {

@@ -59,7 +59,8 @@ class ScaledMatricesTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("ggml")
     @ParameterizedTest
     @ValueSource(strings = {"mixtral-tiny", "nemotron_h_moe-tiny"})
     void onGgml(String recipe) throws IOException {

@@ -7,12 +7,14 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import shoal.bridge.kernel.TopLogits;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
 /** Where the highest logits decide alone, they give the token that all of them give. */
+@Tag("kernels")
 class TopLogitsTest {
     private static final long SEED = Long.getLong("shoal.seed", 4_711);
 

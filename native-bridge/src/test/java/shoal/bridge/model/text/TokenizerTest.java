@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,6 +35,7 @@ import shoal.codec.gguf.MetadataValue;
 import tools.jackson.databind.JsonNode;
 
 /** Ids equal llama.cpp's on real vocabularies of each family. */
+@Tag("parsers")
 class TokenizerTest {
     private static Tokenizer tokenizer(String file) throws IOException {
         try (ModelFile model = ModelFile.open(SharedData.file(file))) {

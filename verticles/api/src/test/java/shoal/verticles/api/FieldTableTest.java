@@ -13,6 +13,7 @@ import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -190,6 +191,8 @@ final class FieldTableTest {
 
     @ParameterizedTest
     @MethodSource("routes")
+    @Tag("deep")
+    @Tag("clients")
     void allElseIsNamedOrChangesNothing(String route) {
         FieldTable.of(route).places().forEach((place, entries) -> {
             ObjectNode host = place.isEmpty() || place.equals("options")

@@ -24,6 +24,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -328,6 +329,8 @@ final class RoutesTest {
         'tools':[{'name':'f','input_schema':{}}],'tool_choice':{'type':'any'},'thinking':{'type':'enabled'}}""", """
         /api/chat {'messages':[{'role':'assistant','tool_calls':[{'function':{'name':'f','arguments':{}}}]},
         {'role':'tool','content':'b','images':[]}],'options':{'num_predict':1},'format':'json','think':true}"""})
+    @Tag("deep")
+    @Tag("clients")
     void noValueOfTheWrongKindIsAServerError(String request) throws Exception {
         String[] words = request.split(" ", 2);
         var body = (ObjectNode) JSON.readTree(words[1].replace('\'', '"'));

@@ -22,7 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** Published coding agents, unmodified, read a file and copy it by two tool calls. They have the settings of docs/use/CLIENTS.md. */
-@Tag("slow")
 final class AgentsIT {
     private static final Path SOURCES = ClientPrograms.SOURCES.resolve("agents");
     private static final String TASK = "Read note.txt, then copy it to copy.txt.";
@@ -43,7 +42,7 @@ final class AgentsIT {
 
     @BeforeAll
     static void serve() throws Exception {
-        program = new Program(directory).withoutBus();
+        program = new Program(directory);
         deadEnd = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         deadEnd.start();
         executables = ClientPrograms.installNpm(SOURCES);
@@ -67,6 +66,8 @@ final class AgentsIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("clients")
     void opencode() throws Exception {
         var variables = Map.of(
                 "SHOAL_URL",
@@ -84,6 +85,7 @@ final class AgentsIT {
 
     /** Codex's retries are off, so only the swarm can save the turn. */
     @Test
+    @Tag("promise")
     void codexWhileANodeIsKilled() throws Exception {
         Files.writeString(Files.createDirectories(home.resolve(".codex")).resolve("config.toml"), """
                 model = "default"
@@ -123,6 +125,8 @@ final class AgentsIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("clients")
     void claudeCode() throws Exception {
         var variables = Map.of(
                 "ANTHROPIC_BASE_URL",
@@ -143,6 +147,8 @@ final class AgentsIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("clients")
     void qwenCode() throws Exception {
         Files.writeString(Files.createDirectories(home.resolve(".qwen")).resolve("settings.json"), """
                 {"privacy": {"usageStatisticsEnabled": false}, "general": {"enableAutoUpdate": false}}""");

@@ -13,6 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the scripts in verticles/browser/test: tabs in Chromium with Shoal's processes and unmodified clients, without a way out. */
+@Tag("deep")
+@Tag("tabs")
 final class BrowserIT {
     @TempDir
     Path directory;
@@ -23,34 +25,29 @@ final class BrowserIT {
     }
 
     @Test
-    @Tag("slow")
     void tabsTradeWithWebTorrentFeedDopplerAndOutliveFaults() throws Exception {
         requireCoturn();
         run("tabs.test.js");
     }
 
     @Test
-    @Tag("slow")
     void tabsPageExpertsThroughTheirStorage() throws Exception {
         run("experts.test.js");
     }
 
     @Test
-    @Tag("slow")
     void nodesTradeWithWebTorrentUseARelayAndOutliveFaults() throws Exception {
         requireCoturn();
         run("nodes.test.js");
     }
 
     @Test
-    @Tag("slow")
     void thePageJoinsAndAsksTheFastestPeer() throws Exception {
         requireCoturn();
         run("page.test.js", PublishedModels.smallSmol().toString());
     }
 
     @Test
-    @Tag("slow")
     void dopplerGeneratesWithShardsAndPrefillsFromPeers() throws Exception {
         run("doppler.test.js", Program.MODEL.toString());
     }

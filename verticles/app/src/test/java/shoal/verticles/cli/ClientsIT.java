@@ -34,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -78,6 +79,7 @@ final class ClientsIT {
     }
 
     @Test
+    @Tag("promise")
     void javaScript() throws Exception {
         ClientPrograms.installNpm(ClientPrograms.SOURCES);
         String report = ClientPrograms.run(
@@ -86,6 +88,8 @@ final class ClientsIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("clients")
     void shoalsOwnLibrary() {
         try (Shoal swarm = Shoal.connect(url)) {
             LibraryIT.assertThinksAndCalls(swarm);
@@ -93,6 +97,8 @@ final class ClientsIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("clients")
     void python() throws Exception {
         var variables = Map.of(
                 "SHOAL_URL", url, "PYTHONPATH", ClientPrograms.installPip().toString());
@@ -102,6 +108,8 @@ final class ClientsIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("clients")
     void theTableOfFieldsHasAllThatTheSdksKnow() throws Exception {
         var variables = Map.of(
                 "PYTHONPATH",
@@ -115,6 +123,8 @@ final class ClientsIT {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("deep")
+    @Tag("clients")
     void openAiJava(boolean streamed) {
         var request = ChatCompletionCreateParams.builder()
                 .model(ScriptedModel.NAME)
@@ -166,6 +176,8 @@ final class ClientsIT {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("deep")
+    @Tag("clients")
     void langChain4j(boolean streamed) {
         List<ChatMessage> messages = new ArrayList<>(List.of(UserMessage.from(QUESTION)));
         AiMessage first = ask(messages, streamed);

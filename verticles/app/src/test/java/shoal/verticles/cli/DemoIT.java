@@ -39,8 +39,16 @@ final class DemoIT {
         program.close();
     }
 
+    /** The README's first command. */
     @Test
-    @Tag("slow")
+    void anAnswerGoesOnWhenANodeIsKilled() {
+        JsonNode report = demo("--kill");
+        assertTrue(report.has("killed"), report::toString);
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("demos")
     void fourNodesGiveWhatOneProcessGivesAndLeaveNothingBehind() {
         JsonNode report = demo("--prompt", "Once", "--tokens", "11");
         assertEquals(
@@ -68,7 +76,8 @@ final class DemoIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("demos")
     void twoNodesShareFourShardsAndDrawTheSameTokensWithASeed() {
         JsonNode report =
                 demo("--nodes", "2", "--shards", "4", "--tokens", "8", "--temperature", "0.9", "--seed", "42");
@@ -81,7 +90,8 @@ final class DemoIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("demos")
     void aModelWithAChatTemplateSurvivesAKillOnReplicasThatFetchFromNodes() throws IOException {
         String model = ApiIT.withTemplate(directory).toString();
         JsonNode report = demo("--model", model, "--nodes", "5", "--shards", "2", "--kill");
@@ -104,6 +114,8 @@ final class DemoIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("demos")
     void childrenEndWhenTheLauncherIsKilled() {
         var demo = program.start("demo", "demo", "--nodes", "1", "--shards", "1", "--tokens", "300");
         demo.awaitLine(" 6/19 ");
@@ -118,6 +130,8 @@ final class DemoIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("demos")
     void aKeptSwarmAnswersUntilItIsStopped() throws IOException {
         program.environment(
                 "JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + Files.createDirectories(directory.resolve("tmp")));
@@ -143,7 +157,7 @@ final class DemoIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("promise")
     void oneTwoAndFourMachinesGiveTheSameAnswerAndLeaveNothingBehind() throws IOException {
         Path temporary = Files.createDirectories(directory.resolve("tmp"));
         // Each round waits until the compilers are calm, which C1 alone is much sooner.
@@ -169,7 +183,7 @@ final class DemoIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("promise")
     void expertsComeFromEveryKindOfHolderAndOneIsKilled() {
         var demo = program.startPlainly("demo", "demo", "--experts", "--json", "--tokens", "48");
         assertEquals(0, demo.awaitExit(), demo::said);

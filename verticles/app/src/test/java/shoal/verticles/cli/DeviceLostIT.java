@@ -27,6 +27,8 @@ import shoal.bridge.kernel.KernelProvider;
 import tools.jackson.databind.JsonNode;
 
 /** A device that breaks in the middle of an answer: its node says so and ends, another takes over, and the answer goes on. */
+@Tag("deep")
+@Tag("opencl-models")
 final class DeviceLostIT {
     private static final Duration BOUND = Duration.ofSeconds(180);
     private static final int TOKENS = 150;
@@ -41,7 +43,7 @@ final class DeviceLostIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory).withoutBus();
+        program = new Program(directory);
     }
 
     @AfterEach
@@ -84,7 +86,6 @@ final class DeviceLostIT {
     }
 
     @Test
-    @Tag("slow")
     void anAnswerOutlivesItsDevice() throws Exception {
         Path library = breakingLibrary();
         Path broken = directory.resolve("broken");

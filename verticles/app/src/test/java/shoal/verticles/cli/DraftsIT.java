@@ -17,7 +17,8 @@ import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.node.ObjectNode;
 
 /** A trained model over two machines drafts with default settings, and says what it says without drafts. */
-@Tag("slow")
+@Tag("deep")
+@Tag("serving")
 class DraftsIT {
     private static final int TOKENS = 160;
     private static final String FILE = "def mean(values):\n    total = sum(values)\n    return total / len(values)\n";

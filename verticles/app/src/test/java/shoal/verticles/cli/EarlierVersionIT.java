@@ -21,28 +21,27 @@ import shoal.verticles.trace.Collector;
 import tools.jackson.databind.JsonNode;
 
 /** Machines of the earlier versions and of today work together, and a swarm survives its upgrade. */
-@Tag("slow")
 final class EarlierVersionIT {
-    private static final int MOST_STARTS = 5;
-
     @TempDir
     private Path directory;
 
     /** The first version signs nothing and cannot audit, so audits must neither accuse it nor wait for it. */
     @ParameterizedTest
-    @CsvSource({EarlierVersion.FIRST + ", true", EarlierVersion.SECOND + ", false"})
-    void itsNodeComputesBetweenTodaysNodes(String version, boolean traces) throws Exception {
+    @CsvSource({"FIRST, true", "SECOND, false"})
+    @Tag("deep")
+    @Tag("first-releases")
+    void itsNodeComputesBetweenTodaysNodes(EarlierVersion version, boolean traces) throws Exception {
         computeBetweenTodaysNodes(version, true, traces);
     }
 
     @Test
-    @Tag("exhaustive") // The test above holds the same with audits and traces.
+    @Tag("deep")
+    @Tag("first-releases")
     void theFirstDoesSoWithDefaultSettings() throws Exception {
         computeBetweenTodaysNodes(EarlierVersion.FIRST, false, false);
     }
 
-    private void computeBetweenTodaysNodes(String version, boolean audits, boolean traces) throws Exception {
-        EarlierVersion earlier = EarlierVersion.of(version);
+    private void computeBetweenTodaysNodes(EarlierVersion earlier, boolean audits, boolean traces) throws Exception {
         String secret = "cluster.secretFile=" + Files.writeString(directory.resolve("secret"), "sixteen bytes or more");
         try (var collector = new Collector();
                 var program = new Program(directory)) {
@@ -77,17 +76,20 @@ final class EarlierVersionIT {
                     secret,
                     "--set",
                     tracing);
-            String id = startNode(
-                    program,
-                    earlier.command(
-                            "node",
-                            "--config",
-                            earlier.profile("node"),
-                            "--bootstrap",
-                            bootstrap,
-                            "--set",
-                            secret,
-                            "--events"));
+            String id = program.launch(
+                            "old",
+                            earlier.command(
+                                    "node",
+                                    "--config",
+                                    earlier.profile("node"),
+                                    "--bootstrap",
+                                    bootstrap,
+                                    "--set",
+                                    secret,
+                                    "--events"))
+                    .awaitEvent("ready")
+                    .path("id")
+                    .asString();
             String alone = program.run(
                             "alone",
                             "generate",
@@ -116,27 +118,29 @@ final class EarlierVersionIT {
         }
     }
 
-    /**
-     * Returns the node's id. A stranger has 10 s for its hello, which the cold JVM of an earlier version can miss on a busy machine. It
-     * ends then, and is started again as a service would be. A swarm that refuses it does so each time.
-     */
-    private static String startNode(Program program, List<String> command) {
-        for (int start = 1; ; start++) {
-            Program.Running node = program.launch("old", command);
-            try {
-                return node.awaitEvent("ready").path("id").asString();
-            } catch (AssertionError ended) {
-                if (start == MOST_STARTS || !node.said().contains("closed the connection during the hello")) {
-                    throw ended;
-                }
-            }
-        }
+    @Test
+    @Tag("deep")
+    @Tag("first-releases")
+    void aSwarmOfTheSecondIsUpgraded() throws Exception {
+        upgradeOneMachineAtATime(EarlierVersion.SECOND);
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("third-release")
+    void aSwarmOfTheThirdIsUpgraded() throws Exception {
+        upgradeOneMachineAtATime(EarlierVersion.THIRD);
+    }
+
+    @Test
+    @Tag("promise")
+    void aSwarmOfTheFourthIsUpgraded() throws Exception {
+        upgradeOneMachineAtATime(EarlierVersion.FOURTH);
     }
 
     /** The stores keep the swarm, so no step needs a new invitation. Each layout is asked at the member's own port. */
-    @Test
-    void aSwarmIsUpgradedOneMachineAtATime() throws Exception {
-        Function<String[], List<String>> old = EarlierVersion.of(EarlierVersion.SECOND)::command;
+    private void upgradeOneMachineAtATime(EarlierVersion version) throws Exception {
+        Function<String[], List<String>> old = version::command;
         Function<String[], List<String>> today = Program::command;
         String code;
         List<String> expected;

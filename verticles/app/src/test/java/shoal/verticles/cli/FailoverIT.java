@@ -32,7 +32,6 @@ import shoal.verticles.TinyModels;
 import tools.jackson.databind.JsonNode;
 
 /** A household of three machines, whose coordinator sleeps, dies and returns. Clients ask their own machine, and never ask twice. */
-@Tag("slow")
 final class FailoverIT {
     private static final int TOKENS = 400;
     private static final String CHAT = "\"messages\":[{\"role\":\"user\",\"content\":\"Once upon a time\"}],";
@@ -90,6 +89,7 @@ final class FailoverIT {
     }
 
     @Test
+    @Tag("promise")
     void noAnswerBreaksWhicheverOtherMachineSleepsOrDies() throws Exception {
         var kitchen = start("kitchen", "up", Program.MODEL.toString());
         String code = JoinIT.code(kitchen.awaitLine("others join with:  shoal join sh1-"));
@@ -126,6 +126,8 @@ final class FailoverIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("failover")
     void anAnswerAboutAnImageGoesOn() throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         TinyModels.writeSeeing(0, model);
@@ -149,6 +151,8 @@ final class FailoverIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("failover")
     void anEmbeddingThatASleeperWasAskedForComesFromItsSuccessor() throws Exception {
         var kitchen = start(
                 "kitchen",

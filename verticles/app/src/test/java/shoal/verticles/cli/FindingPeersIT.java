@@ -25,6 +25,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.lan.Namespaces;
 
 /** Trackers, the Mainline DHT and uTP against unmodified programs, in a network that has no way out. */
+@Tag("deep")
+@Tag("torrents")
 final class FindingPeersIT {
     private static final String HERE = "10.88.0.1";
     private static final int BYTES = Integer.getInteger("shoal.megabytes", 3) * 1_000_000;
@@ -138,7 +140,6 @@ final class FindingPeersIT {
 
     /** Debian's aria2 and Transmission read no hybrid, so they get the v1 torrent, which the rendezvous seeds beside it. */
     @Test
-    @Tag("slow")
     void aRendezvousTracksAndSeedsForAria2AndTransmission() throws Exception {
         assumeTrue(
                 Namespaces.succeeds("command -v aria2c && command -v transmission-cli"),
@@ -185,7 +186,6 @@ final class FindingPeersIT {
     }
 
     @ParameterizedTest
-    @Tag("slow")
     @CsvSource({"http, http://10.88.0.1:6969/announce", "udp, udp://10.88.0.1:6969/announce?passkey=secret123"})
     void twoNodesMeetAtBittorrentTrackersServerThatStartsLate(String kind, String url) throws Exception {
         Path model = file("model.bin");
@@ -215,7 +215,6 @@ final class FindingPeersIT {
     }
 
     @Test
-    @Tag("slow")
     void theSameWorksOverIpv6() throws Exception {
         exchangeByDhtAndUtp("[fd88::%d]", "::");
     }
@@ -247,7 +246,6 @@ final class FindingPeersIT {
 
     /** The one who stored is gone when the other asks, so only Shoal's node can have the answers. */
     @Test
-    @Tag("slow")
     void libtorrentStoresItemsAtShoalsNode() throws Exception {
         magnet(shoal("seed " + file("model.bin") + " --public --torrent-port 6881 --listen-addr " + HERE
                 + " --set torrent.dhtRouters="));

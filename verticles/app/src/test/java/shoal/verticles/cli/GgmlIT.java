@@ -31,7 +31,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Answers come from ggml's devices, and go on when a machine or a device fails. */
-@Tag("slow")
+@Tag("deep")
+@Tag("ggml-swarms")
 class GgmlIT {
     private static final Path GGML = Path.of(
             System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"),
@@ -49,10 +50,9 @@ class GgmlIT {
 
     @BeforeEach
     void open() {
-        assumeTrue(Files.isDirectory(GGML), "ggml is missing; .ci/ggml.sh installs it");
+        assumeTrue(Files.isDirectory(GGML), "ggml is missing; .ci/install.sh ggml installs it");
         program = new Program(directory);
         program.environment(GgmlFiles.VARIABLE, GGML.toString());
-        program.environment("OCL_ICD_VENDORS", directory.toString()); // The doctor would compile kernels for PoCL too.
         forgetTrials();
     }
 

@@ -27,10 +27,11 @@ import shoal.verticles.client.GenerateClient;
 import tools.jackson.databind.JsonNode;
 
 /** Members of a group are killed and frozen in the middle of answers, and packets are lost. No answer changes. */
-@Tag("slow")
+@Tag("deep")
+@Tag("tensor-parallel")
 final class GroupsIT {
     private static final int TOKENS = 400;
-    private static final int KILLS = Program.EXHAUSTIVE ? 4 : 2;
+    private static final int KILLS = 4;
 
     @TempDir
     private Path directory;
@@ -40,7 +41,7 @@ final class GroupsIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory).withoutBus();
+        program = new Program(directory);
     }
 
     @AfterEach

@@ -30,6 +30,7 @@ import shoal.verticles.path.UdpPath;
 import tools.jackson.databind.JsonNode;
 
 /** Machines freeze, rest, leave and come, and ways between them become slow or break, while answers are under way, and no answer notices. */
+@Tag("promise")
 final class GuestsIT {
     private static final int STREAMS = 4;
     private static final int TOKENS = 100;
@@ -47,7 +48,7 @@ final class GuestsIT {
 
     @BeforeEach
     void start() throws SocketException {
-        program = new Program(directory).withoutBus();
+        program = new Program(directory);
         Path seeds = program.seeds(Program.MODEL, 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         bootstrap = rendezvous.awaitReady().toString();
@@ -91,7 +92,6 @@ final class GuestsIT {
     }
 
     @Test
-    @Tag("slow")
     void noAnswerNoticesThatMachinesFreezeRestAndLeave() throws Exception {
         String base = coordinator.awaitEvent("ready").path("api").asString();
         try (var streams = new Streams(base, TOKENS)) {

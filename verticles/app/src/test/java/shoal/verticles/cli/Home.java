@@ -13,19 +13,20 @@ import shoal.verticles.lan.Namespaces;
 final class Home implements AutoCloseable {
     static final List<String> MACHINES = List.of("desk", "laptop", "attic");
 
-    /** The program of a package, if the property names one. */
-    private static final List<String> SHOAL =
-            System.getProperty("shoal.program") instanceof String program ? List.of(program) : Program.launcher();
-
     private static final String SWITCH = "switch";
 
+    private final List<String> shoal;
     private final Path directory;
     private final Namespaces network;
     private final Program program;
 
-    /** @param guests further devices on the switch */
-    Home(Path directory, String... guests) throws IOException, InterruptedException {
+    /**
+     * @param shoal the words that start a command
+     * @param guests further devices on the switch
+     */
+    Home(Path directory, List<String> shoal, String... guests) throws IOException, InterruptedException {
         this.directory = directory;
+        this.shoal = shoal;
         program = new Program(directory);
         List<String> all = Stream.concat(MACHINES.stream(), Stream.of(guests)).toList();
         network = new Namespaces(Stream.concat(Stream.of(SWITCH), all.stream()).toArray(String[]::new));
@@ -64,7 +65,7 @@ final class Home implements AutoCloseable {
                 "LANG=C.UTF-8",
                 "HOME=" + folder(machine),
                 "SHOAL_STORE=" + folder(machine).resolve(".shoal")));
-        command.addAll(SHOAL);
+        command.addAll(shoal);
         command.addAll(words);
         return command;
     }

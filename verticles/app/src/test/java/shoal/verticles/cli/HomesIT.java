@@ -20,7 +20,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.cli.files.Models;
 
 /** Two homes behind routers and a public relay, in network namespaces, with a published model. */
-@Tag("slow")
+@Tag("deep")
+@Tag("routers")
 final class HomesIT {
     private static final String LAB = "homes" + ProcessHandle.current().pid() % 10_000;
     private static final String RELAY = "203.0.113.1";

@@ -3,6 +3,7 @@ package shoal.verticles.cli;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -12,10 +13,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A careless {@link Household}: everyday commands and requests in an order that a seed draws, between kills and cut links. */
-@Tag("package")
+@Tag("deep")
+@Tag("household")
 class HouseholdIT {
     private static final long SEED = Long.getLong("shoal.seed", 1);
-    private static final Duration TIME = Duration.ofSeconds(Long.getLong("shoal.household.seconds", 90));
+    private static final Duration TIME = Duration.ofSeconds(Long.getLong("shoal.household.seconds", 180));
     private static final int STEPS_A_DAY = 14;
     private static final int MOST_MODELS = 5;
 
@@ -24,7 +26,9 @@ class HouseholdIT {
 
     @Test
     void nothingHangsAndNothingIsLost(@TempDir Path directory) throws Exception {
-        try (var home = new Home(directory)) {
+        Path packaged = Program.REPOSITORY.resolve("target/package/shoal/bin/shoal");
+        assertTrue(Files.exists(packaged), "make the package first: ./shoal package");
+        try (var home = new Home(directory, List.of(packaged.toString()))) {
             var people = new Household(home);
             try {
                 long until = System.nanoTime() + TIME.toNanos();

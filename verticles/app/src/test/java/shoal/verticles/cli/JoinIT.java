@@ -101,6 +101,7 @@ final class JoinIT {
     }
 
     @Test
+    @Tag("promise")
     void answersSurviveARemovalAndTheOwnersDeath() throws Exception {
         OllamaFolder.add(
                 directory.resolve("ollama"),
@@ -175,7 +176,8 @@ final class JoinIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("members")
     void aSwarmGoesOnAsItWas() throws Exception {
         Path second = Files.copy(Program.MODEL, directory.resolve("tales.gguf"));
         Files.write(second, new byte[32], StandardOpenOption.APPEND);
@@ -246,7 +248,8 @@ final class JoinIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("members")
     void upListensOnOneAddressOfANetwork() throws Exception {
         List<String> up =
                 Program.command("up", Program.MODEL.toString(), "--listen-addr", "10.88.0.1", "--no-port-mapping");

@@ -39,6 +39,8 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Real processes, killed in the middle of a transfer, or interrupted while they write. */
 @Timeout(value = 180, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("deep")
+@Tag("transfers")
 class KilledTransferIT {
     private static final int SIZE = 12 * 1024 * 1024 + 5;
     private static final String RATE = "3000000";
@@ -153,7 +155,6 @@ class KilledTransferIT {
     }
 
     @Test
-    @Tag("slow")
     void onlyWhatIsNamedIsSeededThoughTheStoreRemembersMore() throws Exception {
         String store = directory.resolve("store").toString();
         file();

@@ -30,7 +30,8 @@ import shoal.library.Tool;
 import tools.jackson.databind.JsonNode;
 
 /** The library gives the same answers from a file and from a swarm that {@code shoal up} serves. */
-@Tag("slow")
+@Tag("deep")
+@Tag("clients")
 final class LibraryIT {
     private static final String KEY = "a-herring-at-noon";
 

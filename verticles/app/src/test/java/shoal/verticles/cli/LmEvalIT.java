@@ -15,7 +15,8 @@ import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
 
 /** lm-eval scores a published model on two nodes as it has scored the same model in transformers. */
-@Tag("slow")
+@Tag("deep")
+@Tag("trained")
 final class LmEvalIT {
     private static final Path TASK = Program.REPOSITORY.resolve("verticles/app/src/test/lm-eval");
 
@@ -30,7 +31,7 @@ final class LmEvalIT {
         PublishedModels.requireSmol();
         Path python = python();
         Path results = directory.resolve("results.json");
-        try (var program = new Program(directory).withoutBus()) {
+        try (var program = new Program(directory)) {
             Path seeds = program.seeds(Models.resolve(PublishedModels.SMOL), 2);
             var rendezvous = program.role("rendezvous", "rendezvous", "--port=0", "--seed-dir=" + seeds);
             String joining = "--bootstrap=" + rendezvous.awaitReady();

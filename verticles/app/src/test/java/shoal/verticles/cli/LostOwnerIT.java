@@ -14,7 +14,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A swarm loses its owner, and later its last administrator. Its model answers after each. */
-@Tag("slow")
+@Tag("deep")
+@Tag("members")
 final class LostOwnerIT {
     private static final int TOKENS = 20;
 

@@ -21,7 +21,8 @@ import shoal.bridge.make.Recipe;
 import tools.jackson.databind.JsonNode;
 
 /** The commands that take a link, each in a process of its own, beside a seeder that needs 14 s for one copy. */
-@Tag("slow")
+@Tag("deep")
+@Tag("transfers")
 final class MagnetIT {
     @TempDir
     private Path directory;

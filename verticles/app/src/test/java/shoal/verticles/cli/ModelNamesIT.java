@@ -23,6 +23,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The finished program takes models by name, from a hub on loopback. */
+@Tag("deep")
+@Tag("names")
 final class ModelNamesIT {
     private static final String NAME = "https://hf.co/" + LocalHub.REPOSITORY;
 
@@ -49,7 +51,6 @@ final class ModelNamesIT {
     }
 
     @Test
-    @Tag("slow")
     void everyCommandTakesAName() throws IOException {
         hub.files.putAll(SmallCheckpoint.files(1));
         Path home = Files.createDirectories(directory.resolve("user"));
@@ -117,7 +118,6 @@ final class ModelNamesIT {
     }
 
     @Test
-    @Tag("slow")
     void theReleasesCheckFindsWrongEntries() throws Exception {
         hub.files.putAll(SmallCheckpoint.files(1));
         long size = program.run("user", "inspect", NAME, "--json")

@@ -26,8 +26,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -65,7 +63,8 @@ class OnDemandIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("loading")
     void modelsTakeTurnsBesideAnEmbedderAlsoWhileTheOwnerIsOff() throws Exception {
         String memory = "--set=compute.memoryBytes=3700000";
         var desk = start("desk", "serve", memory, "--set=compute.contextLength=128");
@@ -110,34 +109,9 @@ class OnDemandIT {
         assertFalse(command("laptop", "list").contains("bert"));
     }
 
-    /** Commit 6bb8d284 wrote this store, without its caches, and gave this text. The store's key belongs to no machine. */
     @Test
-    @Tag("slow")
-    void aMachineOfAnEarlierVersionKeepsItsSwarmSettingsAndModels() throws Exception {
-        Path store = directory.resolve("stores/kitchen");
-        try (var zip = new ZipInputStream(OnDemandIT.class.getResourceAsStream("/machines/6bb8d284.zip"))) {
-            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                Path file = store.resolve(entry.getName());
-                Files.createDirectories(file.getParent());
-                Files.copy(zip, file);
-                file.toFile().setReadable(false, false);
-                file.toFile().setReadable(true, true);
-            }
-        }
-        Path files = store.resolve("models/files.json");
-        Files.writeString(files, Files.readString(files).replace("STORE", store.toString()));
-        JsonNode owner = Program.JSON.readTree(store.resolve("swarm.json")).path("owner");
-
-        var kitchen = start("kitchen", "up");
-        String ask = "{\"model\":\"http://127.0.0.1:18098/tiny.gguf\"," + STORY.formatted(4) + "}";
-        JsonNode answer = post(kitchen, "/api/generate", ask.replace(" upon a time", ""));
-        assertEquals("nfalnjnj", answer.path("response").asString());
-        assertEquals(owner, Program.JSON.readTree(store.resolve("swarm.json")).path("owner"));
-        assertEquals("2147483648", command("kitchen", "config", "get", "memory").strip());
-    }
-
-    @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("loading")
     void aModelFromAModelfileSeesThePictureInItsPrompt() throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         TinyModels.writeSeeing(0, model);
@@ -166,6 +140,8 @@ class OnDemandIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("loading")
     void aModelStaysForItsKeepAliveAndForNoClientThatHasLeft() throws Exception {
         var desk = start("desk", "up");
         JoinIT.api(desk);
@@ -219,7 +195,7 @@ class OnDemandIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("promise")
     void aRushGetsAReplicaWhoseAnswersAreTheSameAndOutliveIt() throws Exception {
         var desk = start("desk", "up", Program.MODEL.toString(), "--set=compute.threads=1");
         var laptop = start("laptop", "join", code(desk), "--set=compute.threads=1");
@@ -248,8 +224,9 @@ class OnDemandIT {
     }
 
     @Test
-    @Tag("slow")
     @EnabledOnOs(OS.LINUX)
+    @Tag("deep")
+    @Tag("loading")
     void aHundredLoadsLeaveNothingBehind() throws Exception {
         var desk = start("desk", "up");
         var laptop = start("laptop", "join", code(desk));

@@ -28,7 +28,8 @@ import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.json.JsonMapper;
 
 /** People type commands in whichever folder they are, with the names that Shoal has shown them. */
-@Tag("slow")
+@Tag("deep")
+@Tag("names")
 final class OneShoalIT {
     private static final String PUBLISHED = "hf.co/" + LocalHub.REPOSITORY;
 

@@ -43,6 +43,8 @@ import shoal.verticles.quic.Crowd;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** What a running {@code up} lets strangers do. Ann owns the swarm; Bob has another home, as another account or machine would. */
+@Tag("deep")
+@Tag("members")
 final class OpenPortsIT {
     private static final Duration BOUND = Duration.ofMinutes(2);
     private static final int STRANGERS = 2000;
@@ -149,7 +151,6 @@ final class OpenPortsIT {
     }
 
     @Test
-    @Tag("slow")
     void theBusTakesNobodyWithoutTheLocalSecret() throws IOException {
         QuicEndpoint owner = open("ann", Identity.create(), "shoal", null);
         owner.askForBus();
@@ -164,7 +165,6 @@ final class OpenPortsIT {
 
     /** The strangers have the member's address. Half of them send all that they can; the others are idle, with or without a hello. */
     @Test
-    @Tag("slow")
     void twoThousandStrangersTakeLittleAndKeepNoMemberOut() throws Exception {
         assumeTrue(Files.exists(Path.of("/proc/self/status")), "it needs Linux");
         List<Crowd.Manner> manners =
@@ -223,7 +223,6 @@ final class OpenPortsIT {
 
     /** In a network of its own, with a cable to nowhere, so that it listens as it would at home. */
     @Test
-    @Tag("slow")
     void theManualListsEverySocket() throws Exception {
         assumeTrue(
                 Namespaces.succeeds("unshare -n ip link set lo up"),

@@ -27,10 +27,13 @@ import shoal.verticles.cli.files.Models;
 /** Runs the scripts of src/test/page, which visit the page in browsers: that of {@code shoal up}, or of scripted machines. */
 final class PageIT {
     private static final List<String> NODE = List.of("node");
+    private static final Path FILES = Program.REPOSITORY.resolve("verticles/api/target/classes/page");
 
     private Path chromium = BrowserPrograms.headlessShell();
 
     @Test
+    @Tag("deep")
+    @Tag("page")
     void aUserChatsAndWatchesTheSwarm(@TempDir Path directory) throws Exception {
         PublishedModels.requireSmol();
         run(NODE, "page.test.js", directory, Models.resolve(PublishedModels.SMOL));
@@ -48,22 +51,27 @@ final class PageIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("promise")
     void anAnswerGoesOnAtAnotherMachineAndThenOnTheDevice(@TempDir Path directory) throws Exception {
         run(BrowserPrograms.offline("node"), "failover.test.js", directory, PublishedModels.smallSmol(), Program.MODEL);
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("page")
     void peopleJoinInThreeBrowsers(@TempDir Path directory) throws Exception {
         for (String program : List.of("firefox-esr", "WebKitWebDriver", "Xvfb")) {
-            assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is missing; run .ci/install.sh");
+            assumeTrue(
+                    Files.isExecutable(Path.of("/usr/bin", program)),
+                    program + " is missing; the deep group installs it");
         }
         chromium = BrowserPrograms.chromium(); // Only the whole browser tells whether the page can be installed.
         run(BrowserPrograms.offline("node"), "people.test.js", directory, PublishedModels.smallSmol());
     }
 
     @Test
+    @Tag("deep")
+    @Tag("page")
     void modelsComeAndGo(@TempDir Path directory) throws Exception {
         Path seeing = directory.resolve("seeing/seeing.gguf");
         TinyModels.writeSeeing(0, seeing);
@@ -71,8 +79,16 @@ final class PageIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("page")
     void aPhoneBearsWhatBefallsItsMachinesAndItsStorage(@TempDir Path directory) throws Exception {
-        run(NODE, "phone.test.js", directory, Program.REPOSITORY.resolve("verticles/api/target/classes/page"));
+        run(NODE, "phone.test.js", directory, FILES);
+    }
+
+    @Test
+    @Tag("promise")
+    void theConversationsOfTheLastReleaseOpen(@TempDir Path directory) throws Exception {
+        run(List.of("node", "--test-name-pattern=the last release"), "phone.test.js", directory, FILES);
     }
 
     private void run(List<String> node, String script, Path directory, Path... inputs) throws Exception {

@@ -21,7 +21,7 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.lan.Namespaces;
 
 /** Chromium at a phone's size, with its own network, Avahi and certificate checks, uses a swarm of three machines. */
-@Tag("slow")
+@Tag("promise")
 final class PhoneIT {
     private static final String PHONE = "phone";
     private static final Path SOURCES = Program.REPOSITORY.resolve("verticles/app/src/test/page");
@@ -32,11 +32,11 @@ final class PhoneIT {
 
     @Test
     void aLinkLeadsToAnAnswerAboutAPdfThroughAPowerCut(@TempDir Path directory) throws Exception {
-        assumeTrue(Files.isDirectory(AVAHI), "Avahi is missing; run .ci/install.sh");
+        assumeTrue(Files.isDirectory(AVAHI), "Avahi is missing; run .ci/install.sh avahi");
         Path chromium = BrowserPrograms.chromium();
         ClientPrograms.installNpm(SOURCES);
         PublishedModels.requireSmol();
-        try (var made = new Home(directory, PHONE)) {
+        try (var made = new Home(directory, Program.launcher(), PHONE)) {
             home = made;
             moveIn(Models.resolve(PublishedModels.SMOL));
             assertEquals("000", status("http://192.168.7.2:8080/", ""), "it is closed without people");

@@ -15,7 +15,8 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** An author makes and seeds a prefix, and another user takes it, with the finished program. */
-@Tag("slow")
+@Tag("deep")
+@Tag("serving")
 final class PrefixIT {
     private static final String TEXT =
             "Once upon a time there was a little girl who loved to play in the park. ".repeat(6);

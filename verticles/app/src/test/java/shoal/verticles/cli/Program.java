@@ -40,8 +40,8 @@ public final class Program implements AutoCloseable {
     /** For a tiny model whose answers must last until something happens to them. {@link DraftsIT} kills with drafts. */
     static final String WITHOUT_DRAFTS = "--set=coordinator.drafting=false";
 
-    /** Whether the dearest tests take all their cases, or one of each kind. */
-    static final boolean EXHAUSTIVE = Boolean.getBoolean("shoal.exhaustive");
+    /** The tests of the README's promises give roles the flags of users too. */
+    private static final boolean IS_PROMISE = Boolean.getBoolean("shoal.promise");
 
     static final JsonMapper JSON = JsonMapper.builder().build();
     static final Path REPOSITORY = Path.of(System.getProperty("shoal.repository"));
@@ -57,8 +57,6 @@ public final class Program implements AutoCloseable {
     private final Path directory;
     private final List<Running> running = new ArrayList<>();
     private final Map<String, String> environment = new HashMap<>();
-    private boolean optimises;
-    private boolean joinsBus = true;
 
     /** @param directory where each process gets a folder of its own */
     Program(Path directory) {
@@ -80,20 +78,8 @@ public final class Program implements AutoCloseable {
         var arguments = new ArrayList<String>(List.of(role, "--events", "--exit-with-stdin"));
         Path profile = REPOSITORY.resolve("config/" + role + ".json");
         arguments.addAll(List.of("--config", profile.toString(), "--set", "api.port=0"));
-        if (!joinsBus) {
-            arguments.add("--set=cluster.eventBus=false");
-        }
         arguments.addAll(List.of(options));
         return start(name, arguments.toArray(String[]::new));
-    }
-
-    /**
-     * Its roles send their commands by QUIC, as the machines of a home do. This is for tests of other things than the clustered event
-     * bus, whose members cost much processor time. The exhaustive suite keeps the bus.
-     */
-    Program withoutBus() {
-        joinsBus = EXHAUSTIVE;
-        return this;
     }
 
     /** Splits a model into a seed directory, which it returns. It saves the start of a process. */
@@ -114,50 +100,35 @@ public final class Program implements AutoCloseable {
 
     /** Starts any command. A name that was used before gets the same folder. */
     Running start(String name, String... arguments) {
-        return launch(name, command(optimises, arguments));
-    }
-
-    /** Lets the machines that are started from now on have the optimising compiler, as users' machines do. */
-    Program optimising() {
-        optimises = true;
-        return this;
+        return launch(name, command(arguments));
     }
 
     /**
-     * The words that start the jar with these arguments, and with the JVM flags that users get. Only roles and machines, of which the
-     * tests start hundreds for a few seconds each, run without the optimising compiler. That saves a quarter of their processor time.
+     * The words that start the jar with these arguments, and with the JVM flags that users get. Roles, of which the tests start hundreds
+     * for a few seconds each, get the flags that {@code shoal demo} gives them.
      */
     static List<String> command(String... arguments) {
-        return command(false, arguments);
-    }
-
-    private static List<String> command(boolean optimises, String... arguments) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         boolean byVectors = List.of(arguments).contains("compute.kernels=vector") || !VectorModule.computesNatively();
         command.addAll(
-                ROLES.contains(arguments[0]) && !(byVectors && arguments[0].equals("node"))
+                ROLES.contains(arguments[0]) && !IS_PROMISE && !(byVectors && arguments[0].equals("node"))
                         ? Relaunch.shortLivedFlags(JAR)
                         : Relaunch.flags(JAR, arguments));
-        if (Relaunch.isMachine(arguments) && !optimises && !byVectors) {
-            command.add("-XX:TieredStopAtLevel=1");
-        }
         command.addAll(List.of("-Dshoal.relaunched=true", "-cp", JAR.toString(), Relaunch.class.getName()));
         command.addAll(List.of(arguments));
         return command;
     }
 
-    /** The words that start any command, for scripts: a machine as {@link #command} does, and all else as an installed {@code shoal} does. */
+    /** The words that start any command as an installed {@code shoal} does, for scripts. */
     static List<String> launcher() {
-        List<String> machine = command("up");
-        String script = """
-                case $1 in up | join | serve) exec %s "$@" ;; esac
-                . %s && start %s "$@"
-                """.formatted(
-                        quoted(machine.subList(0, machine.size() - 1)),
-                        quoted(List.of(REPOSITORY.resolve("config/package/start.sh"))),
-                        quoted(List.of(machine.getFirst(), JAR.getParent())));
-        return List.of("sh", "-c", script, "shoal");
+        return List.of(
+                "sh",
+                "-c",
+                ". \"$0/config/package/start.sh\" && start \"$@\"",
+                REPOSITORY.toString(),
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                JAR.getParent().toString());
     }
 
     /** For a shell. */

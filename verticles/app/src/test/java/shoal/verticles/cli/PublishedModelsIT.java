@@ -24,6 +24,8 @@ import shoal.verticles.hub.HubUnavailableException;
 import tools.jackson.databind.JsonNode;
 
 /** Trained models give the right tokens in one process, and the same ones over a swarm that loses a node. */
+@Tag("deep")
+@Tag("trained")
 final class PublishedModelsIT {
     @TempDir
     private Path directory;
@@ -65,7 +67,6 @@ final class PublishedModelsIT {
     }
 
     @Test
-    @Tag("slow")
     void smolLm2AnswersAlikeOverASwarm() throws IOException {
         PublishedModels.requireSmol();
         JsonNode alone = askSmol("How do bees make honey?", 40);
@@ -76,7 +77,7 @@ final class PublishedModelsIT {
                         "demo",
                         "--model",
                         PublishedModels.SMOL,
-                        "--tokens=40",
+                        "--tokens=64",
                         "--shards=2",
                         "--nodes=3",
                         "--kill",
@@ -85,7 +86,6 @@ final class PublishedModelsIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"smollm2:135m", "smollm2:135m-q8_0", "smollm2:1.7b", "granite3.1-moe:1b", "all-minilm"})
-    @Tag("slow")
     void theCatalogueHasTheSizeThatTheHubsHeadersGive(String name) throws IOException {
         try {
             assertEquals(
@@ -99,15 +99,14 @@ final class PublishedModelsIT {
 
     /** Its activations pass the largest value of F16. */
     @Test
-    @Tag("slow")
     void gemma3AnswersAlikeOverASwarm() throws Exception {
         String file = PublishedModels.gemma(directory).toString();
         String prompt = "--prompt=The capital of France is";
-        JsonNode alone = run("generate", "--model", file, prompt, "--tokens=40", "--json");
+        JsonNode alone = run("generate", "--model", file, prompt, "--tokens=64", "--json");
         assertTrue(alone.path("text").asString().contains("largest city in France"), alone::toString);
         assertAlike(
                 alone,
-                run("demo", "--model", file, prompt, "--tokens=40", "--shards=2", "--nodes=3", "--kill", "--json"));
+                run("demo", "--model", file, prompt, "--tokens=64", "--shards=2", "--nodes=3", "--kill", "--json"));
     }
 
     private static void assertAlike(JsonNode alone, JsonNode swarm) {

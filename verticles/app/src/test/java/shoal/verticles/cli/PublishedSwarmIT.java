@@ -24,7 +24,7 @@ import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
 
 /** One {@code shoal up} serves two trained models by their names. Every test that only asks them shares it. */
-@Tag("slow")
+@Tag("promise")
 final class PublishedSwarmIT {
     private static final String MINI_LM = "sentence-transformers/all-MiniLM-L6-v2";
 

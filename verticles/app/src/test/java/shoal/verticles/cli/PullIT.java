@@ -52,8 +52,9 @@ import shoal.verticles.membership.ModelBook;
 import tools.jackson.databind.JsonNode;
 
 /** Models come and go in swarms of processes, each with a cache of its own, from a hub on loopback. */
-@Tag("slow")
 @Timeout(600)
+@Tag("deep")
+@Tag("pulls")
 final class PullIT {
     private static final String NAME = "hf.co/" + LocalHub.REPOSITORY;
     private static final String NAMED = String.valueOf(Program.MODEL.getFileName());
@@ -400,7 +401,7 @@ final class PullIT {
         Path ollama = Path.of(
                 System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"),
                 "shoal-ci/ollama-0.24.0/bin/ollama");
-        assumeTrue(Files.exists(ollama), ollama + " is missing; .ci/run installs it");
+        assumeTrue(Files.exists(ollama), ollama + " is missing; .ci/install.sh ollama installs it");
         hub.files.put("tales.gguf", variant(1));
         var variables = Map.of(
                 "OLLAMA_HOST",

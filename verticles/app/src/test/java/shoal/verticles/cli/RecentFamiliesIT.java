@@ -44,17 +44,20 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Models with recurrent states, sliding windows, wide rows and draft blocks, on nodes in processes of their own. */
-@Tag("slow")
+@Tag("deep")
+@Tag("family-swarms")
 final class RecentFamiliesIT {
     private static final int STREAMS = 3;
-    private static final int TOKENS = Program.EXHAUSTIVE ? 2000 : 1400;
-    private static final int IMAGE_TOKENS = Program.EXHAUSTIVE ? 600 : 400;
+    private static final int TOKENS = 2000;
+    private static final int IMAGE_TOKENS = 600;
 
     /** Each event has three lines. After so many, the answers are well past their first checkpoint. */
     private static final int LINES_BEFORE_A_LOSS = 3 * STREAMS * 400;
 
     /** With the profiles' F16 cache, its fourth answer leaves the reference here, in one process too. F32 keeps to it. */
     private static final int DEEPSEEK4_TOKENS = 15;
+
+    private static final Pattern BACKUP = Pattern.compile("holds a KV backup of (\\w+), up to position (\\d+)");
 
     @TempDir
     private Path directory;
@@ -65,7 +68,7 @@ final class RecentFamiliesIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory).withoutBus();
+        program = new Program(directory);
     }
 
     @AfterEach
@@ -86,8 +89,16 @@ final class RecentFamiliesIT {
             assertTrue(streams.counter("shoal_drafted_tokens_total") > 0);
 
             streams.awaitSwarm(now -> Streams.in(now, "standby").size() >= 3);
+            Map<Program.Running, Long> earlier =
+                    nodes.values().stream().collect(Collectors.toMap(node -> node, this::backupsOf));
             Streams.UnderWay answers = streams.begin(STREAMS);
-            settledStages(first, answers).subList(0, 2).forEach(node -> node.process.destroyForcibly());
+            settledStages(first, answers);
+            // Answers do not wait for their backups, so the kill does.
+            while (stages(first).subList(0, 2).stream()
+                    .anyMatch(node -> backupsOf(node) < earlier.get(node) + STREAMS)) {
+                answers.awaitAll(3 * STREAMS * 16);
+            }
+            stages(first).subList(0, 2).forEach(node -> node.process.destroyForcibly());
             assertRecovered(undisturbed, answers.told(), first);
             assertTrue(streams.counter("shoal_copied_positions_total") >= 256, first::said);
 
@@ -119,7 +130,7 @@ final class RecentFamiliesIT {
                                 model.path("name").asString() + "-");
             }
         }
-        start(directory.resolve("seeds"), Program.EXHAUSTIVE ? 3 : 2);
+        start(directory.resolve("seeds"), 3);
         for (JsonNode model : models) {
             String name = model.path("name").asString();
             RoleProcess coordinator = coordinatorHere(name);
@@ -130,8 +141,7 @@ final class RecentFamiliesIT {
                 }
                 Endpoint door =
                         RunningNote.read(directory.resolve(name)).orElseThrow().quic();
-                // HybridFamiliesTest holds each family to all prompts. The second is the longest.
-                for (JsonNode prompt : Program.EXHAUSTIVE ? model.path("prompts") : List.of(model.at("/prompts/1"))) {
+                for (JsonNode prompt : model.path("prompts")) {
                     List<Integer> expected = prompt.at("/exact/greedy")
                             .valueStream()
                             .map(JsonNode::asInt)
@@ -159,7 +169,6 @@ final class RecentFamiliesIT {
                 .storeDirectory(directory.resolve(model))
                 .set("quic.port=0")
                 .set("api.port=0")
-                .set("cluster.eventBus=" + Program.EXHAUSTIVE)
                 .set("bootstrap=" + bootstrap)
                 .set("coordinator.nodes=" + nodes.size())
                 .set("coordinator.model=" + model);
@@ -251,7 +260,7 @@ final class RecentFamiliesIT {
                 .awaitReady()
                 .toString();
         for (int i = 0; i < count; i++) {
-            var node = program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap);
+            var node = program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap, "--log-level=debug");
             nodes.put(node.awaitEvent("ready").path("id").asString(), node);
         }
     }
@@ -284,6 +293,16 @@ final class RecentFamiliesIT {
             answers.awaitAll(LINES_BEFORE_A_LOSS);
         } while (!stages(coordinator).equals(before));
         return before;
+    }
+
+    /** Counts the snapshots of this stage that have arrived whole at other nodes, from position 256 on. */
+    private long backupsOf(Program.Running stage) {
+        String id = stage.awaitEvent("ready").path("id").asString();
+        return nodes.values().stream()
+                .flatMap(node -> node.errors().stream())
+                .flatMap(line -> BACKUP.matcher(line).results())
+                .filter(backup -> id.startsWith(backup.group(1)) && Integer.parseInt(backup.group(2)) >= 256)
+                .count();
     }
 
     /** The stages of the coordinator's last pipeline. Asking it could take as long as an answer does. */

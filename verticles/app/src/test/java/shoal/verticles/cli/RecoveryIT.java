@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.TinyModels;
@@ -36,6 +37,8 @@ import tools.jackson.databind.json.JsonMapper;
  * token is lost, doubled or different, and each answer says who computed it. {@link StandbyIT} kills coordinators. The model has a
  * recurrent state and a draft block.
  */
+@Tag("deep")
+@Tag("failover")
 final class RecoveryIT {
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final Duration BOUND = Duration.ofSeconds(180);
@@ -83,7 +86,6 @@ final class RecoveryIT {
                 "coordinator.nodes=3",
                 Program.WITHOUT_DRAFTS);
         Map<String, Program.Running> nodes = new HashMap<>();
-        // A node with the Vector API's kernels needs C2, which doubles the cost, so it joins only with --full.
         for (int i = 0; i < 3; i++) {
             var node = program.role(
                     "node" + i,
@@ -93,7 +95,7 @@ final class RecoveryIT {
                     "--bootstrap",
                     bootstrap,
                     "--set",
-                    "compute.kernels=" + (i == 1 && Boolean.getBoolean("shoal.full") ? "vector" : "auto"));
+                    "compute.kernels=" + (i == 1 ? "vector" : "auto"));
             nodes.put(node.awaitEvent("ready").path("id").asString(), node);
         }
         base = coordinator.awaitEvent("ready").path("api").asString();

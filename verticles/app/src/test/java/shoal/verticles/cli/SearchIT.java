@@ -16,7 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.JsonNode;
 
-@Tag("slow")
+@Tag("deep")
+@Tag("names")
 final class SearchIT {
     @Test
     void aPlainMemberPredictsForAllThatAreOn(@TempDir Path directory) throws IOException {

@@ -17,11 +17,12 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** Ten nodes, of which one after another is killed: answers go on, and every shard has its copies again. */
-@Tag("slow") // twelve processes
+@Tag("deep")
+@Tag("failover")
 final class SelfHealingIT {
     private static final int NODES = 10;
     private static final int SHARDS = 4;
-    private static final int DROPS = Program.EXHAUSTIVE ? 3 : 2;
+    private static final int DROPS = 3;
     private static final int COPIES = 2;
     private static final int STREAMS = 2;
     private static final int TOKENS = 100;
@@ -34,7 +35,7 @@ final class SelfHealingIT {
 
     @BeforeEach
     void open() {
-        program = new Program(directory).withoutBus();
+        program = new Program(directory);
     }
 
     @AfterEach

@@ -27,7 +27,6 @@ import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
 
 /** Machines that run in the background with the settings that they were given once. No command is told where they are. */
-@Tag("slow")
 final class SetUpOnceIT {
     @TempDir
     private Path directory;
@@ -71,6 +70,8 @@ final class SetUpOnceIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("machines")
     void settingsOutlastRestartsAndTheOwner() throws Exception {
         stayOnLoopback("kitchen");
         run("kitchen", "config", "set", "audit.percent", "100");
@@ -132,6 +133,8 @@ final class SetUpOnceIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("machines")
     void chatAndGenerateFindTheRunningMachine() throws Exception {
         stayOnLoopback("kitchen");
         program.environment("OLLAMA_KV_CACHE_TYPE", "f16");
@@ -178,6 +181,8 @@ final class SetUpOnceIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("machines")
     void aMachineOnBatteryHandsItsLayersOverAndStepsInWhenItIsNeeded() throws Exception {
         assumeTrue(
                 Namespaces.succeeds("unshare -m mount --bind /tmp /sys/class/power_supply"),
@@ -216,6 +221,8 @@ final class SetUpOnceIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("machines")
     void anInvitationHasTheAddressThatTheMachineHasNow() throws Exception {
         String shoal = Program.quoted(Program.launcher());
         String script = """
@@ -233,6 +240,7 @@ final class SetUpOnceIT {
     }
 
     @Test
+    @Tag("promise")
     void aRouterThatComesUpLateIsAskedAgainAndAnotherHomeVerifiesTheSwarm() throws Exception {
         try (var lab = new Namespaces("home", "router", "world")) {
             var router = HomeRouter.between(lab, directory, "11.0.0.1");
@@ -254,6 +262,8 @@ final class SetUpOnceIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("machines")
     void aStartThatFailsInTheBackgroundSaysWhy() throws Exception {
         stayOnLoopback("kitchen");
         Files.writeString(
@@ -264,6 +274,8 @@ final class SetUpOnceIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("machines")
     void aMemberWithAFullDiskServesItsUserAndStandsByOnceThereIsRoom() throws Exception {
         assumeTrue(Namespaces.succeeds("unshare -m mount -t tmpfs tmpfs /tmp"), "mount namespaces need Linux and root");
         stayOnLoopback("kitchen");

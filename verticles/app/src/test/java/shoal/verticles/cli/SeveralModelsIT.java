@@ -28,6 +28,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Two models on the same two nodes, each with a coordinator and a placement of its own; either coordinator is the door to both. */
+@Tag("deep")
+@Tag("roles")
 final class SeveralModelsIT {
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final Duration BOUND = Duration.ofSeconds(120);
@@ -54,7 +56,6 @@ final class SeveralModelsIT {
     }
 
     @Test
-    @Tag("slow")
     void eitherDoorLeadsToBoth() throws Exception {
         Path seeds = Files.createDirectories(directory.resolve("seeds"));
         var models = new LinkedHashMap<String, Path>();

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** The coordinator dies, or freezes and wakes up again, while answers are under way: the other one goes on with them. */
+@Tag("deep")
+@Tag("failover")
 final class StandbyIT {
     private static final int STREAMS = 8;
     private static final int TOKENS = 120;
@@ -88,7 +90,6 @@ final class StandbyIT {
     }
 
     @Test
-    @Tag("slow")
     void answersGoOnWhenTheirCoordinatorFreezesOrIsKilled() throws Exception {
         swarm();
         try (var atFirst = new Streams(api(first), TOKENS, true);

@@ -8,10 +8,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** How commands begin and end, as a user starts them. */
+@Tag("deep")
+@Tag("demos")
 final class StartIT {
     private static final int TIMES = 6;
 

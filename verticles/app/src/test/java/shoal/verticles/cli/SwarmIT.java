@@ -42,7 +42,8 @@ final class SwarmIT {
 
     /** A seed directory with one unsplit model is enough: the coordinator cuts it, and each node fetches its layers only. */
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("roles")
     void anUnsplitModelIsCutByLayersOverIpv6BehindASecret() throws Exception {
         Path seeds = Files.createDirectories(directory.resolve("seeds"));
         Files.copy(Program.MODEL, seeds.resolve("stories.gguf"));
@@ -113,6 +114,7 @@ final class SwarmIT {
     }
 
     @Test
+    @Tag("promise")
     void profilesStartASwarmThatAnswersEnvelopesAndGenerates() throws IOException {
         Path seeds = split(2);
         String bootstrap = "127.0.0.1:" + freePort();
@@ -303,6 +305,8 @@ final class SwarmIT {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("roles")
     void aKilledNodeGoesOnWithWhatItHad() throws IOException {
         Path seeds = split(1);
         long size = Files.size(seeds.resolve("shard-0.gguf"));

@@ -6,17 +6,28 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs src/test/torrents/test_clients.py: libtorrent, aria2 and Transmission take from Shoal and give to it. */
+@Tag("deep")
+@Tag("torrents")
 final class TorrentClientsIT {
     @TempDir
     Path directory;
 
     @Test
     void clientsTakeAndGive() throws Exception {
-        Path model = Boolean.getBoolean("shoal.full") ? PublishedModels.smallSmol() : Program.MODEL;
+        run(Program.MODEL);
+    }
+
+    @Test
+    void clientsTakeAndGiveAPublishedModel() throws Exception {
+        run(PublishedModels.smallSmol());
+    }
+
+    private void run(Path model) throws Exception {
         assumeTrue(
                 BrowserPrograms.succeeds(List.of(
                         "sh",

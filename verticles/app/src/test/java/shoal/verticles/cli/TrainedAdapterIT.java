@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** SmolLM2 with an adapter that PEFT has trained answers as it does in PEFT, also when the machine that made the copy dies. */
-@Tag("slow")
+@Tag("promise")
 final class TrainedAdapterIT {
     private static final JsonNode CASES = TwoMachines.recorded("adapter");
     private static final String ADAPTER = TwoMachines.trained("adapter").toString();

@@ -17,9 +17,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
@@ -31,7 +30,6 @@ import tools.jackson.databind.node.ObjectNode;
  * from the tokens that come with log probabilities, and searched with a JSON parser alone. All tasks begin with the same tokens
  * and are asked side by side, so that a model computes their beginning once and their answers in batches.
  */
-@Tag("slow")
 final class TrainedCallsIT {
     private static final int MAX_TOKENS = 64;
 
@@ -152,15 +150,23 @@ final class TrainedCallsIT {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0",
-                "hf.co/HuggingFaceTB/SmolLM2-1.7B-Instruct:Q8_0"
-            })
-    void everyCallThatTheModelWritesComesBack(String model) throws IOException {
+    @Test
+    @Tag("deep")
+    @Tag("granite-calls")
+    void everyCallOfGraniteComesBack() throws IOException {
+        assertEveryCallComesBack("hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0");
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("smollm-calls")
+    void everyCallOfSmolLm2ComesBack() throws IOException {
+        assertEveryCallComesBack("hf.co/HuggingFaceTB/SmolLM2-1.7B-Instruct:Q8_0");
+    }
+
+    private void assertEveryCallComesBack(String model) throws IOException {
         PublishedModels.require(model);
-        try (var program = new Program(directory).optimising();
+        try (var program = new Program(directory);
                 var http = HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
                         .build()) {
@@ -178,21 +184,19 @@ final class TrainedCallsIT {
             up.awaitLine("ready on ");
             String url = up.awaitLine("page and API").replaceFirst(".*(http://[0-9.:]+).*", "$1");
 
-            List<String> all = Program.EXHAUSTIVE ? TASKS : ONE_OF_EACH_KIND;
             // The first task goes alone, and leaves the common beginning in the cache.
-            List<JsonNode> chats = new ArrayList<>(ask(http, url, Api.CHAT, all.subList(0, 1)));
-            chats.addAll(ask(http, url, Api.CHAT, all.subList(1, all.size())));
+            List<JsonNode> chats = new ArrayList<>(ask(http, url, Api.CHAT, TASKS.subList(0, 1)));
+            chats.addAll(ask(http, url, Api.CHAT, TASKS.subList(1, TASKS.size())));
             List<String> written = chats.stream().map(TrainedCallsIT::tokens).toList();
             long withCalls =
                     written.stream().filter(text -> !callsIn(text).isEmpty()).count();
-            assertTrue(4 * withCalls >= 3 * all.size(), () -> "too few calls to prove anything: " + written);
+            assertTrue(4 * withCalls >= 3 * TASKS.size(), () -> "too few calls to prove anything: " + written);
 
-            // What an API writes does not depend on the model, and the mixture computes a quarter as much.
-            for (Api api : Program.EXHAUSTIVE || model.contains("a400m") ? List.of(Api.values()) : List.of(Api.CHAT)) {
-                List<String> tasks = api == Api.CHAT ? all : ONE_OF_EACH_KIND;
+            for (Api api : Api.values()) {
+                List<String> tasks = api == Api.CHAT ? TASKS : ONE_OF_EACH_KIND;
                 List<JsonNode> answers = api == Api.CHAT ? chats : ask(http, url, api, tasks);
                 for (int i = 0; i < tasks.size(); i++) {
-                    String text = written.get(all.indexOf(tasks.get(i)));
+                    String text = written.get(TASKS.indexOf(tasks.get(i)));
                     assertEquals(
                             callsIn(text), api.calls(answers.get(i)), api + ": " + text + " came as " + answers.get(i));
                 }

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** A model that was trained to fill in the middle completes code through each route that editors use. */
-@Tag("slow")
+@Tag("promise")
 final class TrainedInfillIT {
     private static final String MODEL = "hf.co/ibm-granite/granite-4.0-350m:Q8_0";
     private static final String BEFORE = "import math\n\ndef area_of_circle(radius):\n    result =";

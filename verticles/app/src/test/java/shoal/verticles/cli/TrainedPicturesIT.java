@@ -13,7 +13,8 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** SmolVLM, as Shoal converts it, reads a word and names a colour with transformers' tokens. The coordinator encodes each picture once. */
-@Tag("slow")
+@Tag("deep")
+@Tag("pictures")
 final class TrainedPicturesIT {
     private static final String MODEL = "smolvlm:256m";
     private static final JsonNode CASES = TwoMachines.recorded("pictures");

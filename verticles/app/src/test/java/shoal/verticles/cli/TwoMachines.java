@@ -25,7 +25,7 @@ final class TwoMachines implements AutoCloseable {
     /** @param ofDesk further words of {@code up} */
     TwoMachines(Path directory, String... ofDesk) {
         this.directory = directory;
-        program = new Program(directory).optimising();
+        program = new Program(directory);
         try {
             desk = start(
                     "desk", Stream.concat(Stream.of("up"), Stream.of(ofDesk)).toList());

@@ -34,7 +34,8 @@ import tools.jackson.databind.JsonNode;
 
 /** A real group of a leader and a helper, under audits. One of the two computes from a damaged file. */
 @Timeout(240)
-@Tag("slow")
+@Tag("deep")
+@Tag("audits")
 class AuditedGroupTest {
     private static final Sampling WARM = new Sampling(0.8f, 40, 1, 0, 42);
 

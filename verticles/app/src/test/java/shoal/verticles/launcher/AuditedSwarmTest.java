@@ -48,6 +48,8 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Real stages over QUIC, some of which lie. */
 @Timeout(240)
+@Tag("deep")
+@Tag("audits")
 class AuditedSwarmTest {
     private static final Sampling WARM = new Sampling(0.8f, 40, 1, 0, 42);
     private static final String HOLD = "audit.hold=true";
@@ -136,7 +138,6 @@ class AuditedSwarmTest {
     }
 
     @Test
-    @Tag("slow")
     void aBarOutlastsRestartsReachesTheStandbyAndEndsWithItsFile() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             start(swarm, "audit.percent=100", OFTEN);
@@ -178,7 +179,6 @@ class AuditedSwarmTest {
     }
 
     @Test
-    @Tag("slow")
     void aLyingAuditorConvictsOnlyItself() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             List<String> stages = start(swarm, HOLD, OFTEN);
@@ -196,7 +196,6 @@ class AuditedSwarmTest {
     }
 
     @Test
-    @Tag("slow")
     void rowsThatChangeBetweenTwoStagesHaveTheAnswerRedoneAndNobodyBarred() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             start(swarm, HOLD, OFTEN);
@@ -217,7 +216,6 @@ class AuditedSwarmTest {
     }
 
     @Test
-    @Tag("slow")
     void privateLayersRoundedRowsAndDraftsAccuseNobodyAndLeakNothing() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             swarm.start(
@@ -251,7 +249,6 @@ class AuditedSwarmTest {
     }
 
     @Test
-    @Tag("slow")
     void aReceiptTellsOfAFailoverAndOfKernelsThatCannotBeAudited() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             UnaryOperator<Kernels> flipping = decorator("one");
@@ -290,7 +287,6 @@ class AuditedSwarmTest {
     }
 
     @Test
-    @Tag("slow")
     void prefixesThatWereKeptBeforeAConvictionAreDeleted() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             node(swarm, "one", "prefix.minTokens=64");

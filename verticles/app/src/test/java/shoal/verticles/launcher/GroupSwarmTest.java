@@ -36,7 +36,8 @@ class GroupSwarmTest {
     Path directory;
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("tensor-parallel")
     void aHelperFetchesOnlyItsRows() throws Exception {
         Path model = directory.resolve("model.gguf");
         RandomModel.write(Recipe.of("llama-100m"), FileType.Q8_0, true, 1, model, _ -> {});
@@ -59,7 +60,8 @@ class GroupSwarmTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("opencl-models")
     void anAnswerThatAGpuHelpsWithIsNotExact() throws Exception {
         assumeTrue(
                 KernelChoice.deviceProviders().stream()

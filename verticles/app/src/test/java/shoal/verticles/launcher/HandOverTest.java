@@ -12,8 +12,9 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 
 /** The shipped coordinator, which waits for one node, while further ones join. GrowingSwarmTest has the cases that need known speeds. */
-@Tag("slow")
 @Timeout(240)
+@Tag("deep")
+@Tag("serving")
 class HandOverTest {
     @TempDir
     Path directory;

@@ -175,6 +175,8 @@ class HoldersTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("serving")
     void answersGoOnWhileHoldersGoAndFailOnlyWhileNobodyHasAnExpert() throws Exception {
         node("runner", SMALL_CACHE, MOVES, "compute.holdExperts=none");
         node("a", "compute.holdExperts=0-3");
@@ -208,7 +210,8 @@ class HoldersTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     void wrongBytesAreRefusedAndAFullDiskStopsNothing() throws Exception {
         node("runner", SMALL_CACHE, MOVES, "store.quotaBytes=4500000");
         startLiar();
@@ -262,7 +265,8 @@ class HoldersTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     void aHolderThatComputesWronglyIsFoundByItsFirstResult() throws Exception {
         startLiar();
         node("runner", SMALL_CACHE, "compute.remoteExperts=always");
@@ -291,7 +295,8 @@ class HoldersTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     void aLimitBelowWhatATokenNeedsIsSaidBeforeAnythingIsFetched() throws Exception {
         node("runner", "compute.expertBytes=1000");
         coordinate(1);
@@ -300,7 +305,8 @@ class HoldersTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     void aMixtureThatFitsNowhereIsPaged() throws Exception {
         node("runner", "compute.memoryBytes=7000000");
         coordinate(1);

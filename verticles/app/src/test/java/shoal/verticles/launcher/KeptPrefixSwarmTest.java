@@ -157,7 +157,8 @@ class KeptPrefixSwarmTest {
                         .toList());
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     @Test
     void aDamagedFileOnlyCostsTheReading() throws Exception {
         JsonNode first;

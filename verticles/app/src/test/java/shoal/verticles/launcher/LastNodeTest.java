@@ -21,6 +21,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +38,8 @@ import shoal.verticles.store.ModelSplitter;
 
 /** The three roles in this process, with room for one request and no queue. */
 @Timeout(180)
+@Tag("deep")
+@Tag("serving")
 class LastNodeTest {
     private static final String KEY = "a-key-of-more-than-16-bytes";
     private static final String WAITS = "the swarm waits for a node to join";

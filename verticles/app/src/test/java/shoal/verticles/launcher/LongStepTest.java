@@ -17,8 +17,9 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 
 /** One step takes hundreds of times as long as those before it. */
-@Tag("slow")
 @Timeout(300)
+@Tag("deep")
+@Tag("serving")
 class LongStepTest {
     private static final String REQUEST =
             "{\"temperature\": 0, \"max_tokens\": 40, \"ignore_eos\": true, \"prompt\": \"Once upon a time\"}";

@@ -46,7 +46,8 @@ class PrivateSwarmTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("audits")
     void twoOwnNodesHaveOneEndEach() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             startCoordinator(swarm, "one", "other");

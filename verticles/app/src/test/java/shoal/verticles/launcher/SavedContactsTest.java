@@ -56,7 +56,8 @@ class SavedContactsTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     void aNodeComesBackToTheClusteredBusWhileItsBootstrapIsDead() throws Exception {
         comesBack("cluster.eventBus=true", true);
     }

@@ -32,8 +32,9 @@ import shoal.verticles.store.ModelSplitter;
  * The only node sleeps, as a stopped process in a network namespace. A listener beside it stands in for the network card, and lets
  * it go on when its magic packet comes. The coordinator lies in another subnet, so the rendezvous must send the packet.
  */
-@Tag("slow")
 @Timeout(600)
+@Tag("deep")
+@Tag("roles")
 class WakeIT {
     private static final Path REPOSITORY = Path.of(System.getProperty("shoal.repository"));
 

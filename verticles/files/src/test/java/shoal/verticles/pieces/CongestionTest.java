@@ -24,7 +24,8 @@ import shoal.verticles.path.UdpPath;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Prints the table of docs/operate/NETWORK.md. The path is slow, so that it decides and not the processor. */
-@Tag("slow")
+@Tag("deep")
+@Tag("transfers")
 class CongestionTest {
     private static final int BYTES_PER_SECOND = 1_000_000;
     private static final int SIZE = 6_000_000;

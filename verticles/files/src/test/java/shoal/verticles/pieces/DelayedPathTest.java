@@ -38,14 +38,16 @@ class DelayedPathTest {
     Path directory;
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("transfers")
     void aFileTakesAtLeastFourFifthsOfThePath() throws Exception {
         isUsed(0, SIZE, 0.8);
     }
 
     /** As over a bad radio link: who takes each loss for a full path hardly gets anywhere. */
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("transfers")
     void aPathThatLosesOneDatagramInTwentyIsUsedToo() throws Exception {
         isUsed(0.05, SIZE / 4, 0.2);
     }

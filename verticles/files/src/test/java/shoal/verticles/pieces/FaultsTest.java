@@ -24,6 +24,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -60,6 +61,8 @@ class FaultsTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("deep")
+    @Tag("transfers")
     void aBadSeederHoldsNobodyUp(BadSeeder.Fault fault) throws Exception {
         byte[] bytes = random(24 * PIECE + 5);
         Metainfo file = metainfo("shard-0.gguf", bytes);
@@ -187,6 +190,8 @@ class FaultsTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void tenFetchWhileOneOfThemLeavesEverySecond() throws Exception {
         byte[] bytes = random(8 * MIB + 1);
         Metainfo file = metainfo("shard-0.gguf", bytes);
@@ -222,6 +227,8 @@ class FaultsTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void aFullDiskFailsTheFetchWithItsReasonAndKeepsTheProcess() throws Exception {
         Path disk = Files.createDirectories(directory.resolve("small"));
         assumeTrue(run("mount", "-t", "tmpfs", "-o", "size=6m", "tmpfs", disk.toString()), "no tmpfs can be mounted");

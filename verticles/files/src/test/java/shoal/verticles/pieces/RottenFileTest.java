@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -134,6 +135,8 @@ class RottenFileTest {
 
     @ParameterizedTest
     @CsvSource({"true,false", "false,false", "true,true", "false,true"})
+    @Tag("deep")
+    @Tag("transfers")
     void aFetchedFileIsCheckedAfterARestartAndOnlyItsDamagedPiecesTravel(boolean whole, boolean alsoHeader)
             throws IOException {
         Peer node = peer("node");
@@ -191,6 +194,8 @@ class RottenFileTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void piecesInUseAreCheckedAgainButOnlyWhileTheMachineIsIdle() throws Exception {
         Peer node = peer("node");
         Path path = fetch(node, FIRST_LAYERS).path();
@@ -266,6 +271,8 @@ class RottenFileTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void anOverwrittenFileIsFoundAlsoIfTheBackgroundCheckCameFirst() throws IOException {
         try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
             StoredFile file = store.adopt(usersCopy);
@@ -280,6 +287,8 @@ class RottenFileTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void anOverwrittenFileIsFoundAlsoIfItsLinkWasDeletedMeanwhile() throws IOException {
         try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
             Path link = Files.createSymbolicLink(directory.resolve("link.gguf"), usersCopy);

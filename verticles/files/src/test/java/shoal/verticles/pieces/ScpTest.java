@@ -21,6 +21,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
@@ -31,6 +32,8 @@ import shoal.verticles.store.StoredFile;
  * Files that come into the seed directory by scp from a real OpenSSH server on loopback: seeded when they are whole, replaced, and
  * deleted, without a restart. Where there is no sshd (the variable SHOAL_SSHD may name one), the test is skipped.
  */
+@Tag("deep")
+@Tag("transfers")
 class ScpTest {
     @TempDir
     Path directory;

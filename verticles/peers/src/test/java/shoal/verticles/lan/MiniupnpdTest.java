@@ -16,7 +16,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Port mapping against miniupnpd, the daemon of many home routers, in network namespaces. */
-@Tag("slow")
+@Tag("deep")
+@Tag("routers")
 class MiniupnpdTest {
     /** miniupnpd refuses the addresses for documentation. This one exists only inside the namespaces. */
     private static final String PUBLIC = "11.0.0.1";

@@ -33,7 +33,8 @@ class NearbySwarmsTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("routers")
     void aNeighbourFindsTheSwarmsThatAreAnnounced() throws Exception {
         try (var lab = new Namespaces("one", "two")) {
             lab.cable("one", "192.168.1.1/24", "two", "192.168.1.2/24");

@@ -26,6 +26,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -457,6 +458,8 @@ class QuicEndpointTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void aConnectionOutlastsMoreResetsThanItHasStreamsAndKeepsNoneOfThem() throws InterruptedException {
         QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
         QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);

@@ -52,7 +52,8 @@ class ImageReferencesTest {
         check(model, settings, true);
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("opencl-models")
     @Test
     void aDeviceGivesThemToo() throws IOException {
         assumeFalse(new OpenClProvider().devices().isEmpty(), "no OpenCL device here; pocl-opencl-icd is one");

@@ -22,8 +22,9 @@ import shoal.bridge.vision.Pixels;
 import shoal.codec.base.MalformedException;
 
 /** Several hundred files of all formats, which {@code images/variety.py} writes together with what Pillow reads from them. */
-@Tag("slow")
 @Timeout(600)
+@Tag("deep")
+@Tag("parsers")
 final class ImageVarietyTest {
     private static final List<String> PROGRAMS =
             List.of("/usr/bin/cwebp", "/usr/bin/cjpeg", "/usr/lib/python3/dist-packages/PIL");

@@ -61,7 +61,8 @@ class SnapshotStagesTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("families")
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -89,7 +90,8 @@ class SnapshotStagesTest {
     }
 
     /** These have no file among the test data. */
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("families")
     @ParameterizedTest
     @ValueSource(strings = {"muse-glimmer", "granitehybrid", "glm5-next", "glm-dsa", "deepseek32", "mistral4"})
     void soDoThoseOfRandomModels(String family, @TempDir Path folder) throws IOException {

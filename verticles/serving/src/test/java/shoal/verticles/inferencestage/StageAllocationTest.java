@@ -9,6 +9,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
@@ -38,6 +39,8 @@ import shoal.codec.wire.Slice;
  * What the computing thread leaves to the collector with each token, over a thousand of them, beside what the kernels leave (views of
  * memory, some for each layer): words about a token, never its values.
  */
+@Tag("deep")
+@Tag("kernels")
 class StageAllocationTest {
     private static final Path MODEL = Path.of(System.getProperty("shoal.repository"))
             .resolve("verticles/src/main/resources/models/stories-q8_0.gguf");

@@ -108,7 +108,8 @@ class StageTranscriptsTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("families")
     @ParameterizedTest
     @ValueSource(strings = {"nemotron_h", "deepseek4", "deepseek2", "lfm2moe", "gemma4-moe", "qwen4exp"})
     void soAreThoseOfOtherFamilies(String name) throws IOException {

@@ -183,7 +183,8 @@ class PrefixStoreTest {
                 .filter(name -> name.endsWith("-tiny") && !name.matches(".*(bert|embed).*"));
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("families")
     @ParameterizedTest
     @MethodSource("otherFamilies")
     void soDoTheOtherFamilies(String recipe) throws IOException {

@@ -171,7 +171,8 @@ class RemotePrefillTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     @Test
     void aSilentReaderIsGivenUpAtTheDeadline() {
         RemotePrefill.Outcome outcome = ask(Duration.ofMillis(20), 1, _ -> {});

@@ -19,10 +19,11 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Fuzzes the parsers that strangers reach. It fails on an exception that a parser does not declare, on a hang, and on allocation out
  * of proportion. It tries the same inputs each time; with {@code -Dshoal.fuzz.seconds} each target runs that long, from a new seed.
  */
-@Tag("slow")
+@Tag("deep")
+@Tag("parsers")
 class FuzzTest {
     private static final int SECONDS = Integer.getInteger("shoal.fuzz.seconds", 0);
-    private static final int RUNS = Boolean.getBoolean("shoal.exhaustive") ? 60_000 : 20_000;
+    private static final int RUNS = 60_000;
     private static final int HANG_SECONDS = 120;
 
     /** They look for injections into what no parser here uses, and make a run many times slower. */
@@ -122,7 +123,7 @@ class FuzzTest {
         } else {
             // Only what repeats may steer the mutations, and compared values hold clock times.
             command.addAll(List.of(
-                    "-seed=1",
+                    "-seed=" + Long.getLong("shoal.seed", 1),
                     "-runs=" + RUNS,
                     "-use_cmp=0",
                     "--trace=cov",

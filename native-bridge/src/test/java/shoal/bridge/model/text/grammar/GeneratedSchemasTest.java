@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -69,6 +70,8 @@ class GeneratedSchemasTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("parsers")
     void patternsWithLengthsMatchWhatTheJdkMatches() {
         List<String> texts = new ArrayList<>(List.of(""));
         for (int i = 0; texts.get(i).length() < 4; i++) {

@@ -15,6 +15,7 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -291,6 +292,8 @@ class JsonSchemaGrammarTest {
 
     /** Each value in it, at any depth, gives way to what should not stand there. */
     @Test
+    @Tag("deep")
+    @Tag("parsers")
     void whatIsNoSchemaIsRefusedOrReadAsOne() {
         JsonNode all = JSON.readTree("""
                 {"$defs":{"a":{"type":"string","minLength":1,"maxLength":9},"b":{"type":["null","integer"],"minimum":0}},

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -120,6 +121,8 @@ class TemplateTest {
 
     @ParameterizedTest
     @MethodSource
+    @Tag("deep")
+    @Tag("parsers")
     void hostile(String source) {
         TemplateException failure = assertThrows(
                 TemplateException.class, () -> Template.parse(source).render(Map.of(), NOW));

@@ -12,6 +12,7 @@ import java.util.Random;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -19,13 +20,13 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Calls that a published template writes are damaged in one place. What comes back is the calls that were meant, or visibly
  * less: an invalid call, text or thought in place of each that is missing. It is never another valid call.
  */
+@Tag("parsers")
 class DamagedCallsTest {
     private static final long SEED = Long.getLong("shoal.seed", 49);
     private static final int ROUNDS = Integer.getInteger("shoal.rounds", 2);
 
     /** Of each reply's damaged copies, this many are tried. */
-    private static final int SAMPLE =
-            Boolean.getBoolean("shoal.exhaustive") ? Integer.MAX_VALUE : Boolean.getBoolean("shoal.full") ? 24 : 6;
+    private static final int SAMPLE = Boolean.getBoolean("shoal.deep") ? Integer.MAX_VALUE : 6;
 
     /** No value holds any of these, so each match is the template's. */
     private static final Pattern TAG =

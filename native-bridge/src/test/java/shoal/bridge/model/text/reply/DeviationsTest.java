@@ -16,6 +16,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What trained models write in place of their template's form, and what only looks like it. */
+@Tag("parsers")
 class DeviationsTest {
     private static final Object PARAMETERS =
             json("{'type':'object','properties':{'s':{'type':'string'},'t':{'type':'string'},'n':{'type':'integer'}}}");
@@ -237,7 +239,7 @@ class DeviationsTest {
             List<Integer> prompt = family.prompt(TOOLS);
             List<String> own = Markup.tags(family.template().source());
             var random = new Random(name.hashCode());
-            for (int round = Boolean.getBoolean("shoal.full") ? 200 : 20; round > 0; round--) {
+            for (int round = Boolean.getBoolean("shoal.deep") ? 200 : 20; round > 0; round--) {
                 String written = Stream.generate(() -> random.nextInt(3) == 0 ? own : common)
                         .limit(1 + random.nextInt(10))
                         .map(pieces -> pieces.get(random.nextInt(pieces.size())))

@@ -21,6 +21,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.SharedData;
@@ -30,6 +31,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Calls that a published template writes are parsed back and fit the grammar; calls that the grammar allows fit their schema. */
+@Tag("parsers")
 class RoundTripTest {
     private static final long SEED = Long.getLong("shoal.seed", 34);
     private static final int ROUNDS = Integer.getInteger("shoal.rounds", 4);
@@ -86,6 +88,7 @@ class RoundTripTest {
 
     @ParameterizedTest
     @MethodSource("families")
+    @Tag("promise")
     void renderedCallsComeBack(Family family) {
         var random = new Random(SEED + family.name().hashCode());
         for (int round = 0; round < ROUNDS; round++) {

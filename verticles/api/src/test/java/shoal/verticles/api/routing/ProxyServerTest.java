@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -54,6 +55,8 @@ class ProxyServerTest {
 
     /** The HTTP server is done before all of it has left by QUIC, at another place each time. */
     @Test
+    @Tag("deep")
+    @Tag("clients")
     void answersOfAnyLengthArriveWhole() {
         HttpServer http = await(vertx.createHttpServer()
                 .requestHandler(request -> {

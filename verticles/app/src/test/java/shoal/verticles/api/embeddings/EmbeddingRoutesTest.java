@@ -122,6 +122,8 @@ class EmbeddingRoutesTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("serving")
     void aTextPastTheLimitIsCutOrRefusedAsTheRouteSays() throws Exception {
         String tooLong = "a ".repeat(255);
         JsonNode fitting = swarm.post("/v1/embeddings", Map.of("input", "a ".repeat(254)), 200);
@@ -217,7 +219,8 @@ class EmbeddingRoutesTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("deep")
+    @Tag("serving")
     @Order(Integer.MAX_VALUE)
     void aRequestOutlivesItsNodes() throws Exception {
         List<JsonNode> inputs = IntStream.range(0, 2048)

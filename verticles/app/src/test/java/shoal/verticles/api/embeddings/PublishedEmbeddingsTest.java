@@ -23,8 +23,9 @@ import shoal.verticles.web.HttpStatusException;
 import tools.jackson.databind.JsonNode;
 
 /** Serves published models by their names, and compares with what sentence-transformers gives (embeddings/make.py). */
-@Tag("slow")
 @Timeout(900)
+@Tag("deep")
+@Tag("trained")
 class PublishedEmbeddingsTest {
     private static final String MINI = "sentence-transformers/all-MiniLM-L6-v2";
     private static final String E5 = "intfloat/e5-small-v2";

@@ -35,6 +35,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
@@ -241,6 +242,8 @@ class SwarmCommandsTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void wrongBytesFromAWebServerAreNotKept() throws Exception {
         byte[] wrong = bytes.clone();
         wrong[300_000] ^= 1;
@@ -312,6 +315,8 @@ class SwarmCommandsTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("transfers")
     void anyWebServerWillDo() throws Exception {
         try (Nginx nginx = Nginx.start(directory, "model.gguf", bytes)) {
             JsonNode seed =

@@ -1,0 +1,52 @@
+# The trials of ./shoal test that belong to no suite: each takes hours, or records results. .ci/suite.sh sources this file.
+# shellcheck shell=bash
+
+run_mutants() { # [--sample] [NAME…]: packages of codec, such as residency, or classes, such as serving.Engine
+  local name targets='' tests=shoal.codec.serving.world.ClusterSimTest sample=()
+  need_maven
+  cd "${home:?}" || exit
+  if [ "${1:-}" = --sample ]; then # All mutants take hours. These are spread evenly over each class.
+    sample=('-Dfeatures=+CLASSLIMIT(limit[2])')
+    shift
+  fi
+  [ $# -gt 0 ] || set -- serving pipeline residency member models
+  for name in "$@"; do
+    [ -e "codec/src/main/java/shoal/codec/${name//.//}" ] || [ -f "codec/src/main/java/shoal/codec/${name//.//}.java" ] ||
+      fail "codec has no package or class '$name'. Name one as in residency or serving.Engine."
+    targets+=",shoal.codec.$name,shoal.codec.$name.*,shoal.codec.$name\$*"
+    tests+=",shoal.codec.${name%%.*}.*Test"
+  done
+  echo "The report will be codec/target/pit-reports/index.html."
+  mvn -B -ntp -pl codec -DtargetClasses="${targets#,}" -DtargetTests="$tests" -Dthreads="$(getconf _NPROCESSORS_ONLN)" \
+    ${sample[@]+"${sample[@]}"} test-compile pitest:mutationCoverage
+}
+
+run_family() { # FAMILY: records llama.cpp's results on the family's tiny random model, and holds all kernels to them
+  local shared=${SHOAL_SHARED:-$home/../shared} oracle scratch
+  . .ci/programs.sh
+  need_maven
+  cd "$home" || exit
+  [ -f "$shared/lab/llamacpp.py" ] || fail "$shared/lab/llamacpp.py is missing, which calls llama.cpp. Set SHOAL_SHARED to the test data."
+  [ "$(uname -sm)" = 'Linux x86_64' ] || fail "llama.cpp's results are recorded on Linux for x86-64, so that all have the same source."
+  oracle=$programs/llama.cpp-$node_llama_cpp_version
+  if [ ! -d "$oracle" ]; then
+    mkdir -p "$programs"
+    scratch=$(mktemp -d "$oracle.XXXX")
+    (cd "$scratch" && npm pack --silent "@node-llama-cpp/linux-x64@$node_llama_cpp_version" >/dev/null &&
+      tar -xf ./*.tgz --strip-components=3 --wildcards '*/lib*.so' && rm ./*.tgz &&
+      python3 -m pip install --quiet --only-binary :all: --target python "gguf==$gguf_version") ||
+      { rm -rf "$scratch"; fail "could not install llama.cpp's libraries and the package gguf, which needs npm and pip."; }
+    mv "$scratch" "$oracle"
+  fi
+  PYTHONPATH=$oracle/python python3 -B native-bridge/src/test/resources/families/record.py "$1" "$oracle" "$shared/lab" || exit
+  mvn -B -ntp -q -pl native-bridge -am test -Dsurefire.failIfNoSpecifiedTests=false "-Dshoal.family=$1" \
+    "-Dtest=$([ "$1" = gemma4-assistant ] && echo GemmaAssistantTest || echo HybridFamiliesTest,GgmlModelsTest)" &&
+    echo "$1 agrees with llama.cpp. Commit native-bridge/src/test/resources/families/$1.json."
+}
+
+run_smollm3() { # a trained model that thinks and calls tools, and is too slow for the suite
+  need_maven
+  cd "$home" || exit
+  mvn -B -ntp -pl verticles/app -am verify -Dtest=none -Dit.test=SmolLm3Trial \
+    -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false
+}

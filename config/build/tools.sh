@@ -1,0 +1,201 @@
+# Installs the tools that a build lacks. ./shoal sources this file for need_tools, and lends it home, own_tools, say, fail and find_jdk.
+# The tools are jdk, maven, cc, npm and xz. This file must run in macOS's bash 3.
+# shellcheck shell=bash
+
+declined=${home:?}/.shoal/declined # The optional tools that the user has said no to, one a line.
+
+has_tool() {
+  case $1 in
+    jdk) find_jdk javac ;;
+    maven) command -v mvn >/dev/null && ! compgen -G "$(dirname "$(readlink -f "$(command -v mvn)")")/../lib/maven-core-3.[0-7].*" >/dev/null &&
+      { [ "$(command -v mvn)" != /usr/bin/mvn ] || ! compgen -G '/usr/share/maven-repo/org/apache/maven/maven-core/3.[0-7].*' >/dev/null; } ;;
+    # A compiler may lack the C library's headers, and macOS has a cc that only offers to install one. Windows compiles no kernels.
+    cc) [[ $OSTYPE = msys* || $OSTYPE = cygwin* ]] || "${CC:-cc}" -E -x c - <<<'#include <string.h>' >/dev/null 2>&1 ;;
+    *) command -v "$1" >/dev/null ;;
+  esac
+}
+
+loss() { # TOOL: what a build without it lacks. It fails for a tool that is required.
+  case $1 in
+    cc) echo "without a C compiler there are no native kernels: models run slower." ;;
+    npm) echo "without npm, the page cannot keep a model on a device." ;;
+    *) return 1 ;;
+  esac
+}
+
+names() { # TOOL…: as in "JDK 25, Maven and npm"
+  while [ $# -gt 0 ]; do
+    case $1 in
+      jdk) printf 'JDK 25' ;;
+      maven) printf 'Maven 3.8+' ;;
+      cc) printf 'a C compiler' ;;
+      *) printf %s "$1" ;;
+    esac
+    shift
+    case $# in 0) ;; 1) printf ' and ' ;; *) printf ', ' ;; esac
+  done
+}
+
+way_to() { # TOOL: where no package manager has it
+  case $1:$OSTYPE in
+    jdk:*) echo "Get JDK 25 from https://adoptium.net, or set JAVA_HOME to one." ;;
+    maven:*) echo "Get Maven from https://maven.apache.org, and put its mvn into the PATH." ;;
+    cc:darwin*) echo "Get a C compiler with: xcode-select --install" ;;
+    cc:*) echo "Get GCC or Clang for your system, and put it into the PATH as cc." ;;
+    npm:*) echo "Get npm with Node.js, from https://nodejs.org." ;;
+    xz:*) echo "Get xz from https://tukaani.org/xz." ;;
+  esac
+}
+
+apt_has() { # PACKAGE [LEAST_VERSION]
+  local version
+  version=$(LC_ALL=C apt-cache policy "$1" 2>/dev/null | sed -n 's/^ *Candidate: \([0-9]\)/\1/p')
+  [ -n "$version" ] && { [ $# = 1 ] || dpkg --compare-versions "$version" ge "$2"; }
+}
+
+# A new system has no lists of packages before its first update, which needs root.
+apt_has_lists() { LC_ALL=C apt-cache policy 2>/dev/null | grep -q ' Packages$'; }
+
+packages_of() { # MANAGER TOOL: fails if that manager lacks the tool
+  case $1:$2 in
+    apt-get:jdk)
+      if apt_has openjdk-25-jdk-headless || ! apt_has_lists; then
+        echo openjdk-25-jdk-headless
+      else
+        apt_has temurin-25-jdk && echo temurin-25-jdk
+      fi
+      ;;
+    apt-get:maven) { apt_has maven 3.8 || ! apt_has_lists; } && echo maven ;;
+    apt-get:cc) echo gcc libc6-dev ;;
+    apt-get:xz) echo xz-utils ;;
+    dnf:jdk) dnf -q list java-25-openjdk-devel >/dev/null 2>&1 </dev/null && echo java-25-openjdk-devel ;;
+    pacman:jdk) echo jdk25-openjdk ;;
+    dnf:cc | pacman:cc) echo gcc ;;
+    brew:jdk) echo openjdk@25 ;;
+    brew:cc) return 1 ;; # Its gcc needs the system's compiler.
+    brew:npm) echo node ;;
+    micromamba:jdk) echo openjdk=25 ;;
+    micromamba:cc) [[ $OSTYPE = linux* ]] && echo gcc ;;
+    micromamba:npm) echo nodejs ;;
+    *) echo "$2" ;;
+  esac
+}
+
+install_command() { # MANAGER: the words before the packages. It fails if this user cannot use that manager.
+  local sudo=''
+  command -v "$1" >/dev/null || return
+  case $1 in
+    brew) echo "brew install" ;;
+    micromamba) printf 'micromamba %s -y -q -p %q -c conda-forge\n' "$([ -d "${own_tools:?}/conda-meta" ] && echo install || echo create)" "$own_tools" ;;
+    *)
+      [ "${SHOAL_INSTALL:-}" != user ] || return
+      [ "$(id -u)" = 0 ] || { command -v sudo >/dev/null && sudo='sudo '; } || return
+      case $1 in
+        apt-get) echo "${sudo}apt-get update"$'\n'"${sudo}apt-get install -y --no-install-recommends" ;;
+        dnf) echo "${sudo}dnf install -y" ;;
+        pacman) echo "${sudo}pacman -S --needed --noconfirm" ;;
+      esac
+      ;;
+  esac
+}
+
+plan_install() { # TOOL…: sets commands, and sorts the tools into offered and unoffered. Each comes from the first manager that has it.
+  local manager tool start packages found rest
+  commands='' offered='' unoffered=$*
+  for manager in apt-get dnf pacman brew micromamba; do
+    start=$(install_command $manager) || continue
+    packages='' rest=''
+    for tool in $unoffered; do
+      if found=$(packages_of $manager "$tool"); then packages+=" $found" offered+=" $tool"; else rest+=" $tool"; fi
+    done
+    unoffered=$rest
+    [ -z "$packages" ] || commands+=$start$packages$'\n'
+  done
+}
+
+missing() { local tool; for tool in "$@"; do has_tool "$tool" || echo "$tool"; done; }
+required() { local tool; for tool in "$@"; do loss "$tool" >/dev/null || echo "$tool"; done; }
+optional() { local tool; for tool in "$@"; do ! loss "$tool" >/dev/null || echo "$tool"; done; }
+
+show_commands() { # breaks long lines as a shell would take them
+  local line word shown
+  while read -r line; do
+    shown=' '
+    for word in $line; do
+      if [ $((${#shown} + ${#word})) -gt 76 ] && [[ $shown != *\\ ]]; then printf '%s \\\n' "$shown" && shown='     '; fi
+      shown+=" $word"
+    done
+    printf '%s\n' "$shown"
+  done <<<"${commands%$'\n'}" >&2
+}
+
+# shellcheck disable=SC2046
+ask_to_install() { # sets answer to yes, required or no
+  local choices='[Y/n]'
+  if [ ! -t 0 ]; then
+    say "there is no terminal to ask on. SHOAL_INSTALL=yes agrees."
+    answer=no
+    return
+  fi
+  [ -z "$(required $offered)" ] || [ -z "$(optional $offered)" ] || choices="[Y/n, or r for only what is required: $(names $(required $offered))]"
+  while [ -z "$answer" ]; do
+    read -r -p "Install? $choices " answer || { answer=no && echo >&2; }
+    case $answer in
+      '' | [yY] | [yY]es) answer=yes ;;
+      [rR] | required) answer=required ;;
+      [nN] | [nN]o) answer=no ;;
+      *) answer='' ;;
+    esac
+  done
+  # Who refuses all has stopped the build, and has not chosen one without the optional tools.
+  if [ $answer = required ] || { [ $answer = no ] && [ -z "$(required $offered)" ]; }; then
+    mkdir -p "${declined%/*}" && optional $offered >>"$declined"
+  fi
+}
+
+# shellcheck disable=SC2046
+offer_tools() { # TOOL…
+  local commands offered unoffered tool tried answer=${SHOAL_INSTALL:-}
+  plan_install "$@"
+  if [ -n "$offered" ]; then
+    say "the build lacks $(names $offered). To install:"
+    show_commands
+    [ -n "$answer" ] || ask_to_install
+    [ "$answer" != required ] || set -- $(required "$@")
+  fi
+  if [ -n "$offered" ] && [ "$answer" != no ]; then
+    plan_install "$@"
+    tried=$commands
+    if ! eval "$commands" >&2 </dev/null; then
+      plan_install $(missing "$@") # apt has its lists by now, and may have found that it lacks a tool.
+      if [ "$commands" = "$tried" ]; then
+        say "the installation failed; its messages stand above."
+        [[ $commands != sudo* ]] || say "SHOAL_INSTALL=user needs no root, but micromamba or Homebrew."
+      elif [ -n "$commands" ]; then
+        say "that has failed. Repeat your command to be offered this instead:"
+        show_commands
+      fi
+    fi
+    hash -r
+  fi
+  for tool in $unoffered; do
+    say "no package manager that you can use here has $(names "$tool")."$'\n'"  $(way_to "$tool")"
+  done
+}
+
+# shellcheck disable=SC2046
+need_tools() { # TOOL…: ends the script unless the required ones are there afterwards
+  local tool wanted='' lacking
+  case ${SHOAL_INSTALL:-} in
+    '' | yes | user | required | no) ;;
+    *) fail "SHOAL_INSTALL is '$SHOAL_INSTALL'; it takes yes, user, required or no." ;;
+  esac
+  [[ :$PATH: = *":$own_tools/bin:"* ]] || PATH=$own_tools/bin:$PATH
+  for tool in $(missing "$@"); do
+    if [ -n "${SHOAL_INSTALL:-}" ] || ! grep -qsx "$tool" "$declined"; then wanted+=" $tool"; fi
+  done
+  [ -z "$wanted" ] || offer_tools $wanted
+  lacking=$(missing "$@")
+  [ -z "$(required $lacking)" ] || fail "cannot go on without $(names $(required $lacking))."
+  for tool in $lacking; do say "$(loss "$tool")"; done
+}

@@ -1,0 +1,118 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * Starts a machine on each store in {@code resources/machines}, which the release of its name has written. The expected texts are that
+ * release's, from random weights. The stores' keys belong to no machine, and STORE stands for their folder.
+ */
+final class EarlierMachinesIT {
+    private static final String PULLED = "http://127.0.0.1:18098/tiny.gguf";
+    private static final String ANNS_KEY = "shoal-d5qnk8kdzfjkzc6gk673nj3b7vm195g5";
+
+    @TempDir
+    private Path directory;
+
+    private Program program;
+    private Path store;
+    private URI api;
+
+    @BeforeEach
+    void open() {
+        program = new Program(directory);
+        store = directory.resolve("store");
+    }
+
+    @AfterEach
+    void close() {
+        program.close();
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("third-release")
+    void theThirdKeepsItsSwarmSettingsAndModels() throws Exception {
+        startOn(EarlierVersion.THIRD);
+        assertEquals("nfalnjnj", complete(PULLED, "Once", 4, "none"));
+    }
+
+    @Test
+    @Tag("promise")
+    void theFourthKeepsItsPeopleAdministratorAndAdapterToo() throws Exception {
+        startOn(EarlierVersion.FOURTH);
+        assertEquals("oh\ufffdiqnfN a\ufffdoh", complete(PULLED, "Once upon a time number 0", 8, ANNS_KEY));
+        assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", complete("keeper", "Once upon a time number 0", 8, ANNS_KEY));
+        String members = command("members");
+        assertTrue(members.matches("(?s).*laptop +8c3ca9ed +standby, admin .*"), members);
+        String people = command("people");
+        assertTrue(people.matches("(?s).*Ann +chat .*phone.*") && !people.contains("never"), people);
+    }
+
+    private void startOn(EarlierVersion version) throws IOException {
+        try (var zip = new ZipInputStream(getClass().getResourceAsStream("/machines/" + version.commit + ".zip"))) {
+            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+                Path file = store.resolve(entry.getName());
+                Files.createDirectories(file.getParent());
+                Files.copy(zip, file);
+                file.toFile().setReadable(false, false);
+                file.toFile().setReadable(true, true);
+            }
+        }
+        Path files = store.resolve("models/files.json");
+        Files.writeString(files, Files.readString(files).replace("STORE", store.toString()));
+        JsonNode owner = Program.JSON.readTree(store.resolve("swarm.json")).required("owner");
+
+        api = URI.create(JoinIT.api(program.start(
+                "up", "up", "--store=" + store, "--port=0", "--listen-addr=127.0.0.1", "--set=compute.device=cpu")));
+        assertEquals(owner, Program.JSON.readTree(store.resolve("swarm.json")).path("owner"));
+        assertEquals("2147483648", command("config", "get", "memory"));
+    }
+
+    private String complete(String model, String prompt, int tokens, String key)
+            throws IOException, InterruptedException {
+        JsonNode body = Program.JSON
+                .createObjectNode()
+                .put("model", model)
+                .put("prompt", prompt)
+                .put("max_tokens", tokens)
+                .put("temperature", 0);
+        HttpRequest request = HttpRequest.newBuilder(api.resolve("/v1/completions"))
+                .timeout(Duration.ofMinutes(2))
+                .headers("Content-Type", "application/json", "Authorization", "Bearer " + key)
+                .POST(HttpRequest.BodyPublishers.ofString(body.toString()))
+                .build();
+        try (var http =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+            String reply =
+                    http.send(request, HttpResponse.BodyHandlers.ofString()).body();
+            return Program.JSON.readTree(reply).at("/choices/0/text").asString(reply);
+        }
+    }
+
+    private String command(String... words) {
+        Program.Running command = program.run(
+                "command",
+                Stream.concat(Stream.of(words), Stream.of("--store=" + store)).toArray(String[]::new));
+        assertEquals(0, command.awaitExit(), command::said);
+        return command.out().strip();
+    }
+}

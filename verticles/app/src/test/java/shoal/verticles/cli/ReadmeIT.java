@@ -1,0 +1,189 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Two machines that share trained models keep the README's promises about serving. One swarm serves all, since a start is dear. */
+@Tag("promise")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+final class ReadmeIT {
+    private static final String SMOL = "smollm2:135m";
+
+    @TempDir
+    private static Path directory;
+
+    private static TwoMachines home;
+
+    @BeforeAll
+    static void moveIn() throws IOException {
+        PublishedModels.requireSmol();
+        home = new TwoMachines(directory, TwoMachines.SPLIT);
+    }
+
+    @AfterAll
+    static void close() {
+        if (home != null) {
+            home.close();
+        }
+    }
+
+    @Test
+    @Order(1)
+    void searchTellsWhereAModelFitsAndRunFetchesLoadsAndChats() {
+        String found = home.command(home.laptop, "search", "smollm");
+        assertTrue(found.matches("(?s).*smollm2:135m [^\n]*(desk|laptop)[^\n]* about \\d.*"), found);
+        // The command samples, so its words vary.
+        JsonNode answer = Program.JSON.readTree(
+                home.command(home.laptop, "run", SMOL, "Why is the sky blue?", "--tokens=8", "--json"));
+        assertTrue(
+                answer.path("tokens").asInt() > 0
+                        && !answer.findPath("content").asString("").isBlank(),
+                answer::toString);
+    }
+
+    @Test
+    void aLongPromptIsReadInChunksAndOnceAndItsRepeatsAreDrafted() throws Exception {
+        String prompt = "The red fox runs over the hill. ".repeat(40) + "The";
+        try (Streams api = smol(1)) {
+            long batches = api.counter("shoal_stage_batches_total");
+            complete(SMOL, prompt, 1);
+            assertTrue(api.counter("shoal_stage_batches_total") - batches >= 2 * 2, "two stages, and several chunks");
+
+            long accepted = api.counter("shoal_accepted_tokens_total");
+            JsonNode again = complete(SMOL, prompt, 40);
+            assertEquals(
+                    " red fox runs over the hill. The".repeat(5),
+                    again.at("/choices/0/text").asString());
+            assertTrue(again.at("/usage/prompt_tokens_details/cached_tokens").asInt() >= 300, again::toString);
+            assertTrue(api.counter("shoal_accepted_tokens_total") > accepted);
+        }
+    }
+
+    @Test
+    void answersShareTheirStepsAndStayTheSame() throws Exception {
+        try (Streams api = smol(16)) {
+            String alone = api.begin(1).texts().getFirst();
+            long before = api.counter("shoal_stage_batches_total");
+            List<String> together = api.begin(8).texts();
+            long steps = (api.counter("shoal_stage_batches_total") - before) / 2;
+            assertEquals(alone, together.getFirst());
+            assertTrue(steps < 6 * 16, "eight answers of 16 tokens took " + steps + " steps");
+        }
+    }
+
+    @Test
+    void aTrainedModelReadsAWordInAPicture() throws Exception {
+        PublishedModels.require("smolvlm:256m");
+        JsonNode recorded = TwoMachines.recorded("pictures").get(0);
+        Path picture = TwoMachines.trained(recorded.path("picture").asString());
+        var question =
+                new ChatApi.Question("smolvlm:256m", recorded.path("question").asString(), picture, 40);
+        home.command(home.desk, "pull", "smolvlm:256m");
+        assertEquals(
+                recorded.path("text").asString().strip(),
+                ChatApi.CHAT.ask(home.desk, question, true).text().strip());
+    }
+
+    @Test
+    void aTrainedRerankerPutsTheAnswerFirst() throws Exception {
+        String model = "hf.co/cross-encoder/ms-marco-MiniLM-L6-v2";
+        PublishedModels.require(model);
+        home.command(home.desk, "pull", model);
+        ObjectNode request = Program.JSON.createObjectNode().put("model", model).put("query", "What do bees make?");
+        request.putArray("documents")
+                .add("Oslo lies in Norway.")
+                .add("Bees make honey from nectar.")
+                .add("Cows eat grass.");
+        assertEquals(1, post("/v1/rerank", request).at("/results/0/index").asInt(-1));
+    }
+
+    @Test
+    void damagedWeightsAreFoundAndFetchedAgain() throws Exception {
+        String model = Program.MODEL.getFileName().toString();
+        home.command(home.desk, "pull", Program.MODEL.toString());
+        JsonNode before = complete(model, "Once upon a time", 16).required("choices");
+        byte[] right = Files.readAllBytes(Program.MODEL);
+        Path copy = laptopsFileOf(right.length);
+        byte[] held = Files.readAllBytes(copy); // The laptop may have only its own layers so far.
+        int[] places = IntStream.iterate(right.length / 8, at -> at < right.length, at -> at + 200_000)
+                .filter(at -> held[at] == right[at] && held[at] != 0)
+                .toArray();
+        try (var file = new RandomAccessFile(copy.toFile(), "rw")) {
+            for (int at : places) {
+                file.seek(at);
+                file.write(~right[at]);
+            }
+        }
+        try (var api = new Streams(JoinIT.api(home.desk), 16, false, model)) {
+            api.beginAndLeave(); // An idle machine may not look before its hourly pass.
+        }
+        home.laptop.awaitLog("is damaged");
+        Program.await(
+                () -> {
+                    try {
+                        byte[] now = Files.readAllBytes(laptopsFileOf(right.length));
+                        return IntStream.of(places).anyMatch(at -> now[at] == right[at]);
+                    } catch (NoSuchFileException moved) {
+                        return false;
+                    }
+                },
+                home::logs);
+        assertEquals(before, complete(model, "Once upon a time", 16).path("choices"), home::logs);
+    }
+
+    /** A file moves to the second folder when it is whole, and back when it is damaged. */
+    private static Path laptopsFileOf(long bytes) throws NoSuchFileException {
+        return Stream.of("partial", "shards")
+                .flatMap(folder -> Stream.of(directory
+                        .resolve("stores/laptop/node/" + folder)
+                        .toFile()
+                        .listFiles()))
+                .filter(file -> file.length() == bytes)
+                .findFirst()
+                .orElseThrow(() -> new NoSuchFileException("the laptop's copy"))
+                .toPath();
+    }
+
+    private static Streams smol(int tokens) throws Exception {
+        home.command(home.desk, "pull", SMOL);
+        complete(SMOL, "Hello", 1);
+        return new Streams(JoinIT.api(home.desk), tokens, false, SMOL);
+    }
+
+    private static JsonNode complete(String model, String prompt, int tokens) throws Exception {
+        return post(
+                "/v1/completions",
+                Program.JSON
+                        .createObjectNode()
+                        .put("model", model)
+                        .put("prompt", prompt)
+                        .put("max_tokens", tokens)
+                        .put("temperature", 0));
+    }
+
+    private static JsonNode post(String path, ObjectNode request) throws Exception {
+        var reply = new AtomicReference<JsonNode>();
+        ChatApi.send(home.desk, path, request, reply::set);
+        return reply.get();
+    }
+}
