@@ -1,6 +1,7 @@
 // A trained model is shown pictures on the page of a machine that runs already. TrainedPicturesIT runs this.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 
@@ -24,10 +25,22 @@ async function ask(question) {
   return answer.innerText();
 }
 
-// The page saves a picture anew, so the model must encode it again. One picture therefore serves both questions.
 test("the model reads a word, and names its colour in the next turn", async () => {
   await page.setInputFiles("#files", `${folder}/both.png`);
   await page.getByAltText("both.png").waitFor();
   assert.match(await ask("What word is this?"), /ocean/i);
   assert.match(await ask("What colour are the letters?"), /green/i);
 });
+
+// The page saves a picture anew, so the tokens may differ from those recorded.
+/** @type {Record<string, RegExp>} */
+const expected = { "word.png": /ocean/i, "colour.png": /green/ };
+
+for (const { picture, question } of JSON.parse(readFileSync(`${folder}/pictures.json`, "utf8")).cases) {
+  test(`the model sees ${picture}`, async () => {
+    await page.getByRole("button", { name: "New chat", exact: true }).click();
+    await page.setInputFiles("#files", `${folder}/${picture}`);
+    await page.getByAltText(picture).waitFor();
+    assert.match(await ask(question), expected[picture]);
+  });
+}
