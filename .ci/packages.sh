@@ -103,7 +103,7 @@ inside root '! command -v java && useradd --create-home ann' || fail "the clean 
 case ${1:-} in
   '')
     package --as-built
-    expect "deb: doctor writes its report" '"node_can_run" : true' inside ann "$strict shoal doctor --report report.json && cat report.json"
+    expect "deb: doctor writes its report" '"node_can_run" : true' inside ann 'shoal doctor --report report.json && cat report.json'
     offline unshare --mount-proc .ci/machines.sh "$root/usr/bin/shoal"
     ;;
   --archive)
