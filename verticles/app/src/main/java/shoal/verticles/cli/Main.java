@@ -56,6 +56,8 @@ public final class Main {
     }
 
     public static int run(String[] args) {
+        Thread.setDefaultUncaughtExceptionHandler(
+                (thread, failure) -> UncaughtFailures.report(thread, failure, System.err));
         CommandLine line = ShoalCommand.line(args);
         line.setCaseInsensitiveEnumValuesAllowed(true);
         line.setExpandAtFiles(false); // a prompt may begin with @, and --json-schema reads @FILE itself
