@@ -36,8 +36,10 @@ public abstract class DriverDevice implements Device {
 
     protected abstract void release(long handle);
 
-    /** What no program holds, as far as the driver tells. */
-    protected abstract long unusedBytes();
+    /** What no program holds. For a driver that does not tell, such as OpenCL, it is what this process has not allocated. */
+    protected long unusedBytes() {
+        return info.memoryBytes() - allocatedBytes();
+    }
 
     /** A unit's kernels, compiled. */
     protected abstract MemorySegment compile(KernelUnit unit);
@@ -61,7 +63,7 @@ public abstract class DriverDevice implements Device {
     }
 
     @Override
-    public final long freeBytes() {
+    public long freeBytes() {
         long reserve = info.processor() ? 0 : DeviceMemory.desktopReserve(info.memoryBytes());
         return Math.max(0, unusedBytes() - reserve);
     }

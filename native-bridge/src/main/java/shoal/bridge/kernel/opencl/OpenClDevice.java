@@ -63,12 +63,6 @@ final class OpenClDevice extends DriverDevice {
         calls.releaseBuffer(MemorySegment.ofAddress(handle));
     }
 
-    /** OpenCL does not report other programs' use, so this is the total minus this process's allocations. */
-    @Override
-    protected long unusedBytes() {
-        return info().memoryBytes() - allocatedBytes();
-    }
-
     private MemorySegment memory(DeviceBuffer buffer) {
         return MemorySegment.ofAddress(handle(buffer));
     }
