@@ -52,10 +52,6 @@
           <additionalClasspathElements>
             <element>${maven.multiModuleProjectDirectory}/shoal.jar</element>
           </additionalClasspathElements>
-          <!-- No test looks at times, and a role that lives for seconds costs a quarter less without the optimising compiler. -->
-          <environmentVariables>
-            <JAVA_TOOL_OPTIONS>-XX:TieredStopAtLevel=1</JAVA_TOOL_OPTIONS>
-          </environmentVariables>
         </configuration>
       </plugin>
       <!-- JMH and the benches; they run beside shoal.jar. -->

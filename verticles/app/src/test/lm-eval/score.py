@@ -1,7 +1,7 @@
 """Runs one multiple-choice task in lm-eval, and writes the results as JSON. The questions are model-written and model-labelled.
 
 score.py HUB_MODEL OUTPUT BASE_URL SERVED_MODEL   asks Shoal
-score.py HUB_MODEL transformers.json              records the reference; it also needs torch and accelerate
+score.py HUB_MODEL OUTPUT                         asks transformers
 """
 
 import json

@@ -44,7 +44,7 @@ final class BrowserIT {
     @Test
     void thePageJoinsAndAsksTheFastestPeer() throws Exception {
         requireCoturn();
-        run("page.test.js", PublishedModels.smallSmol().toString());
+        run("page.test.js", PublishedModels.smol().toString());
     }
 
     @Test

@@ -14,9 +14,9 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
 
-/** lm-eval scores a published model on two nodes as it has scored the same model in transformers. */
+/** lm-eval scores a published model on two nodes as it scores the same model in transformers. */
 @Tag("deep")
-@Tag("trained")
+@Tag("lm-eval")
 final class LmEvalIT {
     private static final Path TASK = Program.REPOSITORY.resolve("verticles/app/src/test/lm-eval");
 
@@ -30,6 +30,7 @@ final class LmEvalIT {
     void theSwarmGetsTheScoreOfTransformers() throws Exception {
         PublishedModels.requireSmol();
         Path python = python();
+        String hubModel = PublishedModels.SMOL.substring("hf.co/".length());
         Path results = directory.resolve("results.json");
         try (var program = new Program(directory)) {
             Path seeds = program.seeds(Models.resolve(PublishedModels.SMOL), 2);
@@ -43,13 +44,15 @@ final class LmEvalIT {
             run(
                     python,
                     TASK.resolve("score.py"),
-                    PublishedModels.SMOL.substring("hf.co/".length()),
+                    hubModel,
                     results,
                     coordinator.awaitEvent("ready").path("api").asString(),
                     coordinator.awaitEvent("swarm_ready").path("model").asString());
         }
+        Path reference = directory.resolve("transformers.json");
+        run(python, TASK.resolve("score.py"), hubModel, reference);
         JsonNode ours = Program.JSON.readTree(results);
-        JsonNode theirs = Program.JSON.readTree(TASK.resolve("transformers.json"));
+        JsonNode theirs = Program.JSON.readTree(reference);
         for (String result : new String[] {"acc", "acc_norm", "greedy"}) {
             assertEquals(theirs.required(result), ours.required(result), result);
         }

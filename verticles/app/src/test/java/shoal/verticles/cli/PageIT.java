@@ -22,7 +22,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.TinyModels;
-import shoal.verticles.cli.files.Models;
 
 /** Runs the scripts of src/test/page, which visit the page in browsers: that of {@code shoal up}, or of scripted machines. */
 final class PageIT {
@@ -35,8 +34,7 @@ final class PageIT {
     @Tag("deep")
     @Tag("page")
     void aUserChatsAndWatchesTheSwarm(@TempDir Path directory) throws Exception {
-        PublishedModels.requireSmol();
-        run(NODE, "page.test.js", directory, Models.resolve(PublishedModels.SMOL));
+        run(NODE, "page.test.js", directory, PublishedModels.smol());
         BufferedImage shown = ImageIO.read(directory.resolve("invitation.png").toFile());
         int width = shown.getWidth();
         int height = shown.getHeight();
@@ -66,7 +64,7 @@ final class PageIT {
                     program + " is missing; the deep group installs it");
         }
         chromium = BrowserPrograms.chromium(); // Only the whole browser tells whether the page can be installed.
-        run(BrowserPrograms.offline("node"), "people.test.js", directory, PublishedModels.smallSmol());
+        run(BrowserPrograms.offline("node"), "people.test.js", directory, PublishedModels.smol());
     }
 
     @Test

@@ -39,6 +39,11 @@ final class PublishedModels {
         require(SMOL);
     }
 
+    static Path smol() throws IOException {
+        requireSmol();
+        return Models.resolve(SMOL);
+    }
+
     /** SmolLM2 in Q8_0, which costs half as much to copy, to hash and to run, for tests that compare no tokens with transformers'. */
     static Path smallSmol() throws IOException {
         if (smallSmol == null) {

@@ -24,7 +24,7 @@ final class TorrentClientsIT {
 
     @Test
     void clientsTakeAndGiveAPublishedModel() throws Exception {
-        run(PublishedModels.smallSmol());
+        run(PublishedModels.smol());
     }
 
     private void run(Path model) throws Exception {
