@@ -245,4 +245,14 @@ final class Holdings {
         }
         return new Holding(node.id(), parts.layers(first, last));
     }
+
+    static List<Holding> stagesOf(Way way) {
+        return stagesOf(way.cut(), way.nodes());
+    }
+
+    static List<Holding> stagesOf(List<LayerRange> cut, List<NodeId> nodes) {
+        return IntStream.range(0, cut.size())
+                .mapToObj(shard -> new Holding(nodes.get(shard), cut.get(shard)))
+                .toList();
+    }
 }

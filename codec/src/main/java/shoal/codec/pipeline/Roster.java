@@ -83,4 +83,9 @@ final class Roster {
                 .map(node -> "; " + node.unfit())
                 .collect(Collectors.joining());
     }
+
+    /** Whether a node of this route wants to leave. */
+    boolean isLeaving(Way way) {
+        return leaving().stream().anyMatch(way::runsOn);
+    }
 }

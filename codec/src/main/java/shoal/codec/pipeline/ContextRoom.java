@@ -1,0 +1,95 @@
+package shoal.codec.pipeline;
+
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Holdings.Holding;
+
+/** How long a context the nodes have room for, and when their stages must be set up anew to offer it. */
+final class ContextRoom {
+    private final UpkeepTurn turn;
+    private final Roster roster;
+    private final Routes routes;
+    private final LoadedLayers layers;
+
+    /** Whether the stages are to be set up anew once no answer runs, and so offer the room that they have now. */
+    private boolean rejoinDue;
+
+    /** Whether the stages of the route in use made their offers beside layers that were dropped only afterwards. */
+    private boolean offeredBesideOldLayers;
+
+    private UpkeepInput.@Nullable Offered offered;
+
+    ContextRoom(UpkeepTurn turn, Roster roster, Routes routes, LoadedLayers layers) {
+        this.turn = turn;
+        this.roster = roster;
+        this.routes = routes;
+        this.layers = layers;
+    }
+
+    void offered(UpkeepInput.Offered offer) {
+        offered = offer;
+    }
+
+    /** Other models have come or gone. */
+    void shareChanged() {
+        rejoinDue |= routes.serving != null;
+    }
+
+    /** Call it once the unloading of the last route's layers is ordered. */
+    void switchedTo(Way way) {
+        offeredBesideOldLayers = way.nodes().stream().anyMatch(layers::isUnloading);
+    }
+
+    /** Returns why the stages of this route are to be set up anew now, or null. Each reason is given once. */
+    @Nullable String takeReasonToRejoin(Way way) {
+        if (canOfferMore(way)) {
+            offeredBesideOldLayers = false;
+            return "the old layers have made room for a longer context";
+        }
+        if (rejoinDue && turn.answers() == 0 && roster.leaving().isEmpty()) {
+            rejoinDue = false;
+            return "other models leave them another share of the memory";
+        }
+        return null;
+    }
+
+    /** This cannot wait for a pause in the answers: requests that fitted before the move are refused until then. */
+    private boolean canOfferMore(Way way) {
+        return offeredBesideOldLayers
+                && offered != null
+                && offered.epoch().equals(way.epoch())
+                && offered.context() < layers.holdings().context()
+                && roster.leaving().isEmpty()
+                && way.nodes().stream().noneMatch(layers::isUnloading);
+    }
+
+    /** Whether a node that serves holds fewer positions than these. */
+    boolean isShort(int positions) {
+        List<Holding> stages = routes.serving == null ? List.of() : Holdings.stagesOf(routes.serving);
+        // A node that pages experts seems to hold none.
+        return stages.stream()
+                .mapToInt(stage -> contextOf(stage.node(), stages, positions))
+                .anyMatch(held -> held > 0 && held < positions);
+    }
+
+    /** Whether a node would offer its new stages a shorter context, because it still computes its old ones. */
+    boolean isCramped(RouteJob moving, Way old) {
+        List<Holding> next = Holdings.stagesOf(moving.cut, moving.nodes);
+        // Layers that both routes have on a node lie in the same memory.
+        List<Holding> both = Stream.concat(
+                        next.stream(),
+                        Holdings.stagesOf(old.cut(), old.nodes()).stream()
+                                .filter(stage -> next.stream().noneMatch(stage::overlaps)))
+                .toList();
+        return moving.nodes.stream()
+                .anyMatch(node -> contextOf(node, both, moving.context) < contextOf(node, next, moving.context));
+    }
+
+    private int contextOf(NodeId node, List<Holding> stages, int most) {
+        return layers.holdings()
+                .longestContext(
+                        stages.stream().filter(stage -> stage.node().equals(node)), roster.memoryBytes(node), most);
+    }
+}

@@ -1,0 +1,242 @@
+package shoal.codec.pipeline;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Holdings.Holding;
+import shoal.codec.wire.Urgency;
+
+/** Orders loads and unloads, and keeps the {@link Holdings} true to their results. Idle nodes get spares, and what nothing needs is dropped. */
+final class LoadedLayers {
+    private enum Purpose {
+        STAGE,
+        SPARE,
+        /** A load that its node was told to give up. An older node finishes it all the same. */
+        ABANDONED,
+        UNLOAD
+    }
+
+    private record Transfer(Holding holding, Purpose purpose) {}
+
+    private final UpkeepTurn turn;
+    private final Roster roster;
+    private final Routes routes;
+    private final boolean keepsSpares;
+    private final Map<Long, Transfer> transfers = new LinkedHashMap<>();
+    private final StageLoads loads = new StageLoads();
+    private @Nullable Holdings holdings;
+
+    /** Whether nodes may hold layers that nothing needs. */
+    private boolean untidy;
+
+    /** Whether other models need the memory that spares would take. */
+    private boolean lean;
+
+    LoadedLayers(UpkeepTurn turn, Roster roster, Routes routes, boolean keepsSpares) {
+        this.turn = turn;
+        this.roster = roster;
+        this.routes = routes;
+        this.keepsSpares = keepsSpares;
+    }
+
+    void found(ModelParts parts, List<LayerRange> cut) {
+        holdings = new Holdings(parts, cut);
+    }
+
+    boolean isModelKnown() {
+        return holdings != null;
+    }
+
+    Holdings holdings() {
+        return Objects.requireNonNull(holdings, "the model is not known yet");
+    }
+
+    StageLoads stageLoads() {
+        return loads;
+    }
+
+    void tidySoon() {
+        untidy = true;
+    }
+
+    void tidyIfDue() {
+        if (untidy) {
+            unloadUnwanted();
+        }
+    }
+
+    void setLean(boolean isLean) {
+        lean = isLean;
+        untidy |= lean;
+    }
+
+    void inherit(List<LayerRange> cut, List<NodeId> nodes) {
+        holdings().cutAs(cut);
+        // The last coordinator's machine has often taken a stage with it, and a spare must not wait for a plan.
+        Stream.concat(
+                        Holdings.stagesOf(cut, nodes).stream(),
+                        roster.working().stream().flatMap(node -> roster.holdings(node.id()).stream()))
+                .filter(holding -> roster.has(holding.node()) && cut.contains(holding.layers()))
+                .forEach(holdings()::add);
+        holdings().computedBy(nodes);
+    }
+
+    /** A rival that had not stepped down yet may have unloaded a spare. One description can be older than a load, so it takes two. */
+    boolean hasLostSpares(Member node) {
+        List<Holding> before = roster.holdings(node.id());
+        roster.put(node);
+        if (routes.job == null && routes.serving != null) {
+            List<Holding> gone = holdings().of(node.id()).stream()
+                    .filter(holding ->
+                            !before.contains(holding) && !node.loaded().contains(holding.layers()))
+                    .filter(Predicate.not(Holdings.stagesOf(routes.serving)::contains))
+                    .toList();
+            gone.forEach(holdings()::remove);
+            return !gone.isEmpty();
+        }
+        return false;
+    }
+
+    /** Releases the draining nodes on which nothing depends any more. */
+    void relieve() {
+        for (NodeId node : roster.leaving()) {
+            boolean computes = routes.serving != null && routes.serving.runsOn(node);
+            if (!computes && (routes.job == null || !routes.job.nodes.contains(node))) {
+                holdings().without(node);
+                turn.add(new UpkeepEffect.Relieve(node));
+            }
+        }
+    }
+
+    void makeSpares() {
+        Standing now = holdings().standing();
+        List<Member> free = roster.working().stream()
+                .filter(node -> routes.job == null || !routes.job.nodes.contains(node.id()))
+                .filter(node -> !isUnloading(node.id()))
+                .toList();
+        for (Holding spare : keepsSpares && !lean ? holdings().nextSpares(free) : List.<Holding>of()) {
+            int shard = holdings().cut().indexOf(spare.layers());
+            if (shard < 0) {
+                // A reserve belongs to no shard of the cut.
+                loadSpare(spare, 0, List.of());
+            } else {
+                loadSpare(spare, shard, now.besides(shard));
+            }
+        }
+        if (routes.serving != null) {
+            var spares = new ArrayList<@Nullable NodeId>();
+            now.holders().forEach(nodes -> spares.add(nodes.size() < 2 ? null : nodes.get(1)));
+            turn.add(new UpkeepEffect.StandBy(spares));
+        }
+    }
+
+    /** The memory for a spare may be free only afterwards. */
+    boolean isUnloading(NodeId node) {
+        return transfers.values().stream()
+                .anyMatch(each -> each.purpose() == Purpose.UNLOAD
+                        && each.holding().node().equals(node));
+    }
+
+    void unloadUnwanted() {
+        untidy = false;
+        for (NodeId node : roster.ids()) {
+            roster.holdings(node).stream().filter(holding -> !isWanted(holding)).forEach(this::unload);
+        }
+    }
+
+    private boolean isWanted(Holding holding) {
+        // A node that offers no memory keeps no spares.
+        return (lean || roster.memoryBytes(holding.node()) == 0) && routes.serving != null
+                ? Holdings.stagesOf(routes.serving).contains(holding)
+                : holdings().isWanted(holding);
+    }
+
+    long unload(Holding holding) {
+        holdings().remove(holding);
+        roster.loaded(holding.node()).remove(holding.layers());
+        long ticket = begin(holding, Purpose.UNLOAD);
+        turn.add(new UpkeepEffect.Unload(ticket, holding.node(), holding.layers()));
+        return ticket;
+    }
+
+    /** Loads for other routes would take the link and the memory that this one needs. What they have fetched stays on the disks. */
+    void abandonLoads(RouteJob running, Set<Holding> wanted) {
+        new LinkedHashMap<>(transfers).forEach((ticket, transfer) -> {
+            Holding holding = transfer.holding();
+            boolean computes = running.nodes.contains(holding.node());
+            boolean isInTheWay = transfer.purpose() == Purpose.STAGE
+                    || transfer.purpose() == Purpose.SPARE && (computes || !running.cut.contains(holding.layers()));
+            if (isInTheWay && !wanted.contains(holding)) {
+                transfers.put(ticket, new Transfer(holding, Purpose.ABANDONED));
+                holdings().made(holding, true);
+                long unloading = unload(holding);
+                if (computes) {
+                    running.awaited.add(unloading);
+                }
+            }
+        });
+    }
+
+    long loadStage(Holding stage, int shard, @Nullable List<NodeId> neighbours) {
+        long ticket = begin(stage, Purpose.STAGE);
+        loads.begun(ticket, stage, shard, holdings().weights(stage), turn.nowNanos());
+        turn.add(new UpkeepEffect.Load(ticket, stage.node(), shard, stage.layers(), neighbours));
+        return ticket;
+    }
+
+    private void loadSpare(Holding spare, int shard, List<NodeId> neighbours) {
+        turn.add(new UpkeepEffect.Load(
+                begin(spare, Purpose.SPARE), spare.node(), shard, spare.layers(), neighbours, Urgency.SPARE));
+    }
+
+    private long begin(Holding holding, Purpose purpose) {
+        long ticket = turn.nextTicket();
+        transfers.put(ticket, new Transfer(holding, purpose));
+        return ticket;
+    }
+
+    /** The tickets that a node has not answered yet. */
+    List<Long> openAt(NodeId node) {
+        return transfers.entrySet().stream()
+                .filter(each -> each.getValue().holding().node().equals(node))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** The stage that this open ticket loads; null if the ticket is for something else. */
+    @Nullable Holding stageOf(long ticket) {
+        return transfers.get(ticket) instanceof Transfer open && open.purpose() == Purpose.STAGE
+                ? open.holding()
+                : null;
+    }
+
+    /** Returns whether the ticket was open. @param failure null if the load or unload succeeded */
+    boolean ended(long ticket, UpkeepInput.@Nullable NotLoaded failure) {
+        loads.ended(ticket);
+        Transfer transfer = transfers.remove(ticket);
+        if (transfer == null) {
+            return false;
+        }
+        Holding holding = transfer.holding();
+        if (transfer.purpose() != Purpose.UNLOAD && failure == null && roster.has(holding.node())) {
+            holdings().add(holding);
+            roster.loaded(holding.node()).add(holding.layers());
+            untidy |= !isWanted(holding);
+        }
+        if (transfer.purpose() == Purpose.SPARE) {
+            holdings().made(holding, failure == null);
+            if (failure != null) {
+                turn.note(true, "a spare for layers " + holding.layers() + " is missing: " + failure.why());
+            }
+        }
+        return true;
+    }
+}

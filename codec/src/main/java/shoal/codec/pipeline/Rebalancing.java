@@ -1,0 +1,112 @@
+package shoal.codec.pipeline;
+
+import static shoal.codec.pipeline.UpkeepTurn.NEVER;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.pipeline.Holdings.Holding;
+
+/** Decides when a better placement is searched for, and whether the search's result is still of use. */
+final class Rebalancing {
+    private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
+    /** So long after the last request or change of nodes, their speeds are known, and no better placement is looked for. */
+    private static final Duration SETTLING = Duration.ofMinutes(2);
+
+    /** A plan for many unlike nodes takes long, so the pause after a search is at least this multiple of it. */
+    private static final long PAUSE_TO_SEARCH = 50;
+
+    private final UpkeepTurn turn;
+    private final Roster roster;
+    private final Routes routes;
+    private final @Nullable Integer placedFor;
+    private final Demand demand = new Demand();
+
+    /** The route for which a better one is being searched, and the search's ticket. */
+    private @Nullable Way improving;
+
+    private long improvingTicket;
+    private boolean improvementDue;
+
+    /** A better placement that was tried. It is not tried again until something changes. */
+    private List<Holding> refused = List.of();
+
+    private long lookNanos = NEVER;
+    private long settledNanos;
+
+    /** @param placedFor as {@link Upkeep.Settings#placedFor} */
+    Rebalancing(UpkeepTurn turn, Roster roster, Routes routes, @Nullable Integer placedFor) {
+        this.turn = turn;
+        this.roster = roster;
+        this.routes = routes;
+        this.placedFor = placedFor;
+    }
+
+    int sequences() {
+        return Objects.requireNonNullElse(placedFor, demand.sequences());
+    }
+
+    long deadlineNanos() {
+        return lookNanos;
+    }
+
+    void searchSoon() {
+        improvementDue = true;
+    }
+
+    void forgetRefused() {
+        refused = List.of();
+    }
+
+    void unsettle() {
+        settledNanos = turn.after(SETTLING);
+        if (lookNanos == NEVER && routes.serving != null) {
+            lookNanos = turn.after(LOOK_AGAIN);
+        }
+    }
+
+    void tick() {
+        if (turn.nowNanos() >= lookNanos) {
+            boolean isSettled = turn.answers() == 0
+                    && routes.job == null
+                    && (turn.nowNanos() >= settledNanos || roster.working().size() < 2);
+            lookNanos = isSettled ? NEVER : turn.after(LOOK_AGAIN);
+            demand.sample(turn.answers());
+            improvementDue = true;
+        }
+    }
+
+    void searchIfDue(Way way) {
+        if (improvementDue && improving == null && roster.leaving().isEmpty()) {
+            improvementDue = false;
+            improving = way;
+            improvingTicket = turn.nextTicket();
+            turn.add(new UpkeepEffect.Improve(improvingTicket, way, sequences()));
+        }
+    }
+
+    boolean isSearch(long ticket) {
+        return ticket == improvingTicket;
+    }
+
+    void searchFailed() {
+        improving = null;
+    }
+
+    /** Ends the search, and returns whether to move to what it has found. */
+    boolean accepts(UpkeepInput.Planned plan, Predicate<UpkeepInput.Planned> isPossible) {
+        boolean current = improving == routes.serving
+                && routes.job == null
+                && roster.leaving().isEmpty();
+        improving = null;
+        lookNanos = Math.max(lookNanos, turn.nowNanos() + PAUSE_TO_SEARCH * plan.searchNanos());
+        List<Holding> better = Holdings.stagesOf(plan.cut(), plan.nodes());
+        if (current && !better.isEmpty() && !better.equals(refused) && isPossible.test(plan)) {
+            refused = better;
+            return true;
+        }
+        return false;
+    }
+}

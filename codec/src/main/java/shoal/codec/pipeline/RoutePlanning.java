@@ -1,0 +1,189 @@
+package shoal.codec.pipeline;
+
+import static shoal.codec.pipeline.UpkeepTurn.NEVER;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.RouteJob.Phase;
+
+/** A job's first phases: waits for nodes, and finds the next route among the spares or by asking for a plan. */
+record RoutePlanning(
+        UpkeepTurn turn,
+        Roster roster,
+        Routes routes,
+        LoadedLayers layers,
+        Setbacks setbacks,
+        ContextRoom room,
+        Rebalancing rebalancing,
+        RouteLoading loading,
+        Canaries canaries,
+        JobOutcomes outcomes) {
+    private static final Duration DISCOVERY = Duration.ofMillis(300);
+    private static final Duration DRAINING = Duration.ofMillis(100);
+
+    /** Begins a job if no route serves or one of its nodes wants to leave, and goes on with a job that waits for nodes. */
+    void tend() {
+        if (routes.job != null && routes.job.phase == Phase.GATHERING) {
+            gather(routes.job);
+        }
+        if (routes.job == null && routes.retryNanos == NEVER) {
+            if (routes.serving == null) {
+                restore();
+            } else if (roster.isLeaving(routes.serving)) {
+                handOver(routes.serving);
+            }
+        }
+    }
+
+    private void restore() {
+        var restoring = new RouteJob(false);
+        routes.job = restoring;
+        if (layers.holdings().standing().isWhole() && !setbacks.haveAllRoutesFailed()) {
+            restoring.cut = layers.holdings().cut();
+            canaries.tryAll(restoring, layers.holdings().standing().ways());
+        } else {
+            restoring.phase = Phase.GATHERING;
+            gather(restoring);
+        }
+    }
+
+    private void gather(RouteJob gathering) {
+        int here = roster.working().size();
+        if (here >= routes.needed) {
+            gathering.deadlineNanos = NEVER;
+            gathering.outdated = false;
+            plan(gathering, !layers.holdings().isEmpty(), setbacks.takeSuspect());
+            return;
+        }
+        String missing = (routes.needed == 1 ? "a node" : routes.needed + " nodes") + " to join, and has " + here
+                + roster.unfit();
+        if (gathering.deadlineNanos == NEVER) {
+            gathering.deadlineNanos = turn.after(DISCOVERY);
+            turn.add(new UpkeepEffect.Discover());
+        }
+        if (!missing.equals(routes.waitingFor)) {
+            routes.waitingFor = missing;
+            turn.note(false, "waiting for " + missing);
+        }
+    }
+
+    private void handOver(Way way) {
+        List<NodeId> others = layers.holdings().standing().computingWithout(roster.leaving());
+        if (others != null) {
+            loading.move(way.cut(), others, "hands over");
+        } else {
+            routes.job = new RouteJob(true);
+            routes.job.leaving = roster.leaving();
+            plan(routes.job, true, null);
+        }
+    }
+
+    /** Returns whether the node has no spare, so that a better placement must be searched for. */
+    boolean slow(NodeId node) {
+        Way way = routes.serving;
+        if (way == null || routes.job != null || !way.runsOn(node)) {
+            return false;
+        }
+        List<NodeId> others = layers.holdings().standing().computingWithout(Set.of(node));
+        turn.note(
+                true,
+                "node " + node.toShortHex() + ", which runs layers " + way.layersOf(node)
+                        + ", computes much slower than it did" + (others == null ? "; it has no spare" : ""));
+        turn.add(new UpkeepEffect.Distrust(node));
+        if (others != null) {
+            loading.move(way.cut(), others, "node " + node.toShortHex() + " is slow");
+        } else {
+            rebalancing.searchSoon();
+        }
+        return others == null;
+    }
+
+    void doubted(NodeId node, String why) {
+        Way way = routes.serving;
+        if (way != null && routes.job == null && way.runsOn(node)) {
+            List<NodeId> others = layers.holdings().standing().computingWithout(Set.of(node));
+            if (others != null) {
+                loading.move(way.cut(), others, "node " + node.toShortHex() + " is in doubt: " + why);
+            }
+        }
+    }
+
+    private void plan(RouteJob planning, boolean keep, @Nullable NodeId without) {
+        planning.phase = Phase.PLANNING;
+        long ticket = turn.nextTicket();
+        planning.awaited.add(ticket);
+        turn.add(new UpkeepEffect.Plan(ticket, layers.holdings().cut(), rebalancing.sequences(), keep, without));
+    }
+
+    /** Returns whether the plan was still awaited. */
+    boolean planned(UpkeepInput.Planned plan) {
+        RouteJob planning = routes.job;
+        if (rebalancing.isSearch(plan.ticket())) {
+            improved(plan);
+        } else if (planning == null || !planning.awaited.remove(plan.ticket())) {
+            return false;
+        } else if (!isPossible(plan)) {
+            outcomes.fail(planning, "a node that was given layers is gone.", false);
+        } else if (planning.moves) {
+            routes.job = null;
+            if (planning.leaving.equals(roster.leaving())) {
+                loading.move(plan.cut(), plan.nodes(), plan.context(), "hands over");
+            }
+        } else {
+            loading.place(planning, plan.cut(), plan.nodes(), plan.context());
+        }
+        return true;
+    }
+
+    private boolean isPossible(UpkeepInput.Planned plan) {
+        return roster.hasAll(plan.nodes())
+                && Holdings.stagesOf(plan.cut(), plan.nodes()).stream().allMatch(layers.holdings()::allows);
+    }
+
+    private void improved(UpkeepInput.Planned plan) {
+        if (rebalancing.accepts(plan, this::isPossible)) {
+            loading.move(
+                    plan.cut(),
+                    plan.nodes(),
+                    plan.context(),
+                    room.isShort(plan.context()) ? "that gives a longer context" : "that suits the machines better");
+        }
+    }
+
+    /** Returns whether the plan was still awaited. */
+    boolean notPlanned(UpkeepInput.NotPlanned refusal) {
+        RouteJob planning = routes.job;
+        if (rebalancing.isSearch(refusal.ticket())) {
+            rebalancing.searchFailed();
+        } else if (planning == null || !planning.awaited.remove(refusal.ticket())) {
+            return false;
+        } else if (planning.moves
+                && refusal.impossible()
+                && !planning.outdated
+                && planning.leaving.equals(roster.leaving())) {
+            routes.job = null;
+            drain();
+        } else {
+            outcomes.fail(planning, refusal.why(), refusal.impossible());
+        }
+        return true;
+    }
+
+    /** Stops accepting requests, because no node can take over from one that is leaving. */
+    private void drain() {
+        if (!routes.draining) {
+            turn.note(true, "a node is leaving and no other can take over its layers; no new requests are taken");
+        }
+        routes.waitingFor = "nodes to join";
+        routes.draining = turn.answers() > 0;
+        if (routes.draining) {
+            routes.retryNanos = turn.after(DRAINING);
+        } else {
+            routes.serving = null;
+            turn.add(new UpkeepEffect.Watch(Set.of()));
+        }
+    }
+}
