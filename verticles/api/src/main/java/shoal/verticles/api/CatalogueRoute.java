@@ -8,13 +8,11 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.forecast.Forecast;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
-import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -53,9 +51,8 @@ final class CatalogueRoute {
     private Future<Optional<SwarmCapacity>> survey(List<ModelNeeds> models) {
         return !isMachine
                 ? Future.succeededFuture(Optional.empty())
-                : bus.ask(Addresses.ORDER, SwarmCapacity.order(models).toString())
-                        .map(told ->
-                                Optional.of(SwarmCapacity.of(JsonMapper.shared().readTree(told))))
+                : bus.give(SwarmCapacity.order(models))
+                        .map(told -> Optional.of(SwarmCapacity.of(told)))
                         .otherwise(Optional.empty());
     }
 

@@ -2,9 +2,10 @@ package shoal.verticles.forecast;
 
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.Objects;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.pipeline.Offloading;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.Reply;
 
 /**
  * What one machine could give to a model that had the swarm to itself.
@@ -27,24 +28,22 @@ public record Capacity(
     private static final int MOST_CORES = 1 << 16;
 
     /** Reads what a member has told, within bounds. */
-    public static Capacity of(JsonNode json) {
+    public static Capacity of(Reply.Capacity told) {
         var speeds = new EnumMap<GgmlType, Long>(GgmlType.class);
         for (GgmlType type : GgmlType.values()) {
-            if (json.path("speeds").has(type.name())) {
-                speeds.put(
-                        type, Math.clamp(json.path("speeds").path(type.name()).asLong(0), 100_000, MOST_BYTES));
+            if (told.speeds() != null && told.speeds().get(type.name()) instanceof Long speed) {
+                speeds.put(type, Math.clamp(speed, 100_000, MOST_BYTES));
             }
         }
         return new Capacity(
-                json.path("name").asString(""),
-                json.path("host").asString(""),
-                Math.clamp(json.path("memory_bytes").asLong(0), 0, MOST_BYTES),
-                Math.clamp(json.path("cores").asLong(0), 1, MOST_CORES),
-                Math.clamp(json.path("threads").asLong(0), 1, MOST_CORES),
+                Objects.requireNonNullElse(told.name(), ""),
+                told.host(),
+                Math.clamp(told.memoryBytes(), 0, MOST_BYTES),
+                Math.clamp(told.cores(), 1, MOST_CORES),
+                Math.clamp(told.threads(), 1, MOST_CORES),
                 speeds,
-                json.path("round_trip_nanos").asLong(0),
+                Objects.requireNonNullElse(told.roundTripNanos(), 0L),
                 new Offloading(
-                        Math.clamp(json.path("gpu_bytes").asLong(0), 0, MOST_BYTES),
-                        Math.clamp(json.path("gpu_speedup").asDouble(1), 1, MOST_SPEEDUP)));
+                        Math.clamp(told.gpuBytes(), 0, MOST_BYTES), Math.clamp(told.gpuSpeedup(), 1, MOST_SPEEDUP)));
     }
 }

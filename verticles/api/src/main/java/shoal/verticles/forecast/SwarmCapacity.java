@@ -3,9 +3,8 @@ package shoal.verticles.forecast;
 import java.util.Comparator;
 import java.util.List;
 import shoal.codec.gguf.GgmlType;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 
 /**
  * The machines that a prediction is for: the members of the swarm that runs here, or else this machine alone.
@@ -17,26 +16,19 @@ public record SwarmCapacity(List<Capacity> machines, List<String> absent) {
     public static final double TOKEN_SECONDS = 0.005;
 
     /** The order that has each machine measure its speed for these models. */
-    public static ObjectNode order(List<ModelNeeds> models) {
-        return JsonMapper.shared()
-                .createObjectNode()
-                .put("order", "capacities")
-                .putPOJO("types", ModelNeeds.types(models));
+    public static Order.Capacities order(List<ModelNeeds> models) {
+        return new Order.Capacities(
+                ModelNeeds.types(models).stream().map(GgmlType::name).toList());
     }
 
     /** Reads the answer to an {@link #order}. */
-    public static SwarmCapacity of(JsonNode told) {
+    public static SwarmCapacity of(Reply.Capacities told) {
         return new SwarmCapacity(
-                told.path("machines")
-                        .valueStream()
+                told.machines().stream()
                         .map(Capacity::of)
                         .sorted(Comparator.comparing(Capacity::name))
                         .toList(),
-                told.path("absent")
-                        .valueStream()
-                        .map(JsonNode::asString)
-                        .sorted()
-                        .toList());
+                told.absent().stream().sorted().toList());
     }
 
     /** The bytes of that model that an answer passes in a second, with all that a machine does between two tokens. */

@@ -19,7 +19,7 @@ import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.ModelsVerticle;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.Reply;
 
 /** What {@code shoal join} runs: a machine that coordinates for as long as the roster lets this machine take over. */
 public final class MemberMachine implements AutoCloseable {
@@ -41,9 +41,9 @@ public final class MemberMachine implements AutoCloseable {
     /**
      * @param listener gets the bus before the machine can be given work
      * @param mirrored is told when the machine has the whole models, if it is to fetch them
-     * @return as {@link SwarmView#pages}
      */
-    public JsonNode start(Consumer<CommandBus> listener, Runnable mirrored) throws IOException, InterruptedException {
+    public Reply.Pages start(Consumer<CommandBus> listener, Runnable mirrored)
+            throws IOException, InterruptedException {
         requireFits();
         Profile shared = settings.profile();
         boolean reachable =

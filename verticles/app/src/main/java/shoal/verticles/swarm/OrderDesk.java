@@ -6,30 +6,29 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.InvitationCode;
+import shoal.codec.member.Member;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
-/** Carries out what this machine's user asks with {@code status}, {@code members}, {@code invite}, {@code remove} and {@code leave}. */
+/** Carries out the orders of this machine's user. */
 final class OrderDesk extends VerticleBase {
     private static final Duration OWNER_TIMEOUT = Duration.ofSeconds(5);
 
@@ -57,81 +56,52 @@ final class OrderDesk extends VerticleBase {
     @Override
     public Future<?> start() {
         new CapacitySurvey(node, book).answerMembers();
-        node.bus()
-                .answerLocally(
-                        Addresses.ORDER,
-                        text -> carryOut(JsonMapper.shared().readTree(text)).map(JsonNode::toString));
+        node.bus().answerLocally(Addresses.ORDER, this::carryOut);
         return Future.succeededFuture();
     }
 
-    private Future<ObjectNode> carryOut(JsonNode order) {
-        ObjectNode answer = JsonMapper.shared().createObjectNode();
+    private Future<? extends Reply> carryOut(Order<?> order) {
         var people = new PeopleDesk(node.bus(), book.people());
-        return switch (order.path("order").asString("")) {
-            case "status" -> view.status();
-            case "capacities" -> new CapacitySurvey(node, book).all(order.path("types"));
-            case "members" -> view.members().map(json -> json.put("may_invite", book.isAdministrator()));
-            case "page" ->
-                Future.succeededFuture(answer.put("page", view.page())
-                        .put("own_page", view.page() instanceof String page ? LocalProof.ownPage(page) : null)
-                        .put("key_file", keyFile()));
-            case "started" -> Future.fromCompletionStage(started, context).map(answer);
-            case "header" -> header(order.path("model").asString("")).map(path -> answer.put("path", path));
-            case "invite" -> vertx.executeBlocking(() -> invite(order, answer));
-            case "withdraw" ->
+        var administrator = new Administrator(book);
+        return switch (order) {
+            case Order.Status() -> view.status();
+            case Order.Members() -> view.members().map(roster -> new Reply.Members(roster, book.isAdministrator()));
+            case Order.Page() -> Future.succeededFuture(page());
+            case Order.Started() -> Future.fromCompletionStage(started, context).map(new Reply.Done());
+            case Order.Capacities(List<String> types) -> new CapacitySurvey(node, book).all(types);
+            case Order.Header(String model) -> header(model).map(Reply.Header::new);
+            case Order.Invite invite -> vertx.executeBlocking(() -> invite(invite));
+            case Order.Withdraw(List<String> tickets) ->
                 vertx.executeBlocking(() -> {
-                    new Administrator(book)
-                            .withdraw(order.path("tickets")
-                                    .valueStream()
-                                    .map(ticket -> Hash256.parse(ticket.asString()))
-                                    .collect(Collectors.toSet()));
-                    return answer;
+                    administrator.withdraw(tickets.stream().map(Hash256::parse).collect(Collectors.toSet()));
+                    return new Reply.Done();
                 });
-            case "remove" ->
-                vertx.executeBlocking(() -> answer.put(
-                        "name",
-                        new Administrator(book)
-                                .remove(order.path("member").asString())
-                                .name()));
-            case "appoint" ->
-                vertx.executeBlocking(() -> answer.put(
-                        "name",
-                        new Administrator(book)
-                                .appoint(order.path("member").asString())
-                                .name()));
-            case "dismiss" ->
-                vertx.executeBlocking(() -> answer.put(
-                        "name",
-                        new Administrator(book)
-                                .dismiss(order.path("member").asString())
-                                .name()));
-            case "people" -> Future.succeededFuture(PeopleDesk.list(book.people()));
-            case "add-person" ->
+            case Order.Remove(String member) -> named(() -> administrator.remove(member));
+            case Order.Appoint(String member) -> named(() -> administrator.appoint(member));
+            case Order.Dismiss(String member) -> named(() -> administrator.dismiss(member));
+            case Order.Leave() -> leave().map(Reply.Left::new);
+            case Order.People() -> Future.succeededFuture(PeopleDesk.list(book.people()));
+            case Order.AddPerson add ->
                 view.page() == null && book.isAdministrator()
                         ? Future.failedFuture(
                                 "this machine serves no page. Add people at another administrator, or: shoal config set api.enabled true")
-                        : people.add(vertx, order);
-            case "set-person" -> vertx.executeBlocking(() -> people.set(order));
-            case "remove-person" -> vertx.executeBlocking(() -> people.remove(order));
-            case "configure" ->
+                        : people.add(vertx, add);
+            case Order.SetPerson set -> vertx.executeBlocking(() -> people.set(set));
+            case Order.RemovePerson remove -> vertx.executeBlocking(() -> people.remove(remove));
+            case Order.Configure(String key, JsonNode value) ->
                 vertx.executeBlocking(() -> {
-                    new Administrator(book)
-                            .configure(
-                                    order.path("key").asString(),
-                                    order.path("value").toString());
-                    return answer;
+                    administrator.configure(key, value.toString());
+                    return new Reply.Done();
                 });
-            case "setting" ->
-                vertx.executeBlocking(
-                        () -> answer.put("holds", apply(order.path("key").asString(), order.path("value"))));
-            case "variables" ->
-                Future.succeededFuture(
-                        JsonMapper.shared().valueToTree(Variables.ofProcess().ofDownloads()));
-            case "leave" -> leave().map(told -> answer.put("owner_told", told));
-            default ->
-                Future.failedFuture(
-                        "the running Shoal does not know this order. Start it again, so that both are of one version.");
+            case Order.Setting(String key, JsonNode value) ->
+                vertx.executeBlocking(() -> new Reply.Setting(apply(key, value)));
+            case Order.Variables() ->
+                Future.succeededFuture(new Reply.Variables(Variables.ofProcess().ofDownloads()));
         };
+    }
+
+    private Future<Reply.Named> named(Callable<Member> act) {
+        return vertx.executeBlocking(act).map(member -> new Reply.Named(member.name()));
     }
 
     /** Returns false for a setting that only a new start can apply. */
@@ -173,24 +143,26 @@ final class OrderDesk extends VerticleBase {
                 .otherwise("");
     }
 
-    private @Nullable String keyFile() {
+    private Reply.Page page() {
         String file = node.profile().api().keyFile();
-        return file == null ? null : Path.of(file).toAbsolutePath().toString();
+        return new Reply.Page(
+                view.page(),
+                view.page() instanceof String page ? LocalProof.ownPage(page) : null,
+                file == null ? null : Path.of(file).toAbsolutePath().toString());
     }
 
-    private ObjectNode invite(JsonNode order, ObjectNode answer) throws IOException {
-        Right right = Right.valueOf(order.path("right").asString());
-        boolean mayCoordinate = order.path("may_coordinate").asBoolean(true) && right.includes(Right.COMPUTE);
+    private Reply.Invitation invite(Order.Invite order) throws IOException {
+        Right right = order.right();
+        boolean mayCoordinate = !Boolean.FALSE.equals(order.mayCoordinate()) && right.includes(Right.COMPUTE);
         InvitationCode code = new Administrator(book)
                 .invite(
                         right,
-                        Duration.ofSeconds(order.path("seconds").asLong()),
-                        order.path("uses").asInt(),
+                        Duration.ofSeconds(order.seconds()),
+                        order.uses(),
                         mayCoordinate,
                         node.peers().advertised());
-        return answer.put("code", code.text())
-                .put("id", Hash256.sha256(code.ticket().duplicate()).toShortHex())
-                .put("may_coordinate", mayCoordinate);
+        return new Reply.Invitation(
+                code.text(), Hash256.sha256(code.ticket().duplicate()).toShortHex(), mayCoordinate);
     }
 
     /** Others take the layers over first, so that no answer waits. Completes with whether an administrator has heard of it. */
@@ -214,13 +186,13 @@ final class OrderDesk extends VerticleBase {
     }
 
     private Future<?> tellLeaving() {
-        Future<Frame> told = Future.failedFuture("no administrator answers");
+        Future<Reply.Done> told = Future.failedFuture("no administrator answers");
         for (NodeId id : book.administrators()) {
             told = id.equals(book.machine())
                     ? told
                     : told.recover(_ -> node.peers()
                             .connect(id)
-                            .compose(peer -> peer.ask(StreamKind.MEMBERS, MembershipVerticle.LEAVING, OWNER_TIMEOUT))
+                            .compose(peer -> new MemberOrder.Leave().sendTo(peer, OWNER_TIMEOUT))
                             .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
         }
         return told;

@@ -14,11 +14,11 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Gives an order to the {@code up} or {@code join} that has a store open. The machine's key proves that it comes from its user. */
 public final class Orders implements AutoCloseable {
@@ -55,16 +55,12 @@ public final class Orders implements AutoCloseable {
         return RunningNote.read(SwarmBook.files(store)).flatMap(found -> ProcessHandle.of(found.pid()));
     }
 
-    public static ObjectNode order(String name) {
-        return JsonMapper.shared().createObjectNode().put("order", name);
-    }
-
     /** Blocks until it is carried out. @throws IOException with the process's reason if it is not */
-    public JsonNode give(ObjectNode order) throws IOException {
+    public <R extends Reply> R give(Order<R> order) throws IOException {
         try {
             Frame answer = Blocking.await(endpoint.connect(target)
-                    .compose(peer -> peer.ask(StreamKind.MEMBERS, new Frame.Order(order.toString()), TIMEOUT)));
-            return JsonMapper.shared().readTree(((Frame.Order) answer).json());
+                    .compose(peer -> peer.ask(StreamKind.MEMBERS, OrderCodec.frame(order), TIMEOUT)));
+            return OrderCodec.readReply(order, answer);
         } catch (PeerRefusedException refused) {
             throw new IOException(
                     switch (refused.code()) {

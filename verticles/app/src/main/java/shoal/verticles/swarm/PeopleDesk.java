@@ -5,6 +5,7 @@ import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Device;
 import shoal.codec.people.People;
@@ -13,100 +14,71 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.PeopleKeys;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.ObjectNode;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 
 /** Carries out the orders of {@code shoal people}, which the page gives too. */
 public record PeopleDesk(CommandBus bus, PeopleBook book) {
     /** The ticket follows in the fragment, which a browser sends to no server. */
     private static final String JOIN = "/join#";
 
-    Future<ObjectNode> add(Vertx vertx, JsonNode order) {
-        boolean isKey = order.path("key").asBoolean(false);
-        return vertx.executeBlocking(() -> new PeopleKeys(book)
-                        .add(
-                                order.path("name").asString(""),
-                                rights(order),
-                                order.path("device").asString(""),
-                                isKey))
+    Future<Reply.AddedPerson> add(Vertx vertx, Order.AddPerson order) {
+        var rights = new PeopleKeys.Rights(order.mayManage(), order.dailyTokens());
+        String device = Objects.requireNonNullElse(order.device(), "");
+        return vertx.executeBlocking(() -> new PeopleKeys(book).add(order.name(), rights, device, order.key()))
                 .compose(given -> bus.ask(Addresses.ENTRANCE, true)
-                        .map(entrance -> json(given.person())
-                                .put(isKey ? "key" : "link", (isKey ? "" : entrance.plain() + JOIN) + given.secret())
-                                .put("page", entrance.plain())
-                                .put("secure_page", entrance.secure())
-                                .put("fingerprint", entrance.fingerprint())
-                                .put("local_only", entrance.whyLocal() != null)
-                                .put(
-                                        "trouble",
-                                        entrance.whyLocal() != null ? entrance.whyLocal() : entrance.trouble())));
+                        .map(entrance -> new Reply.AddedPerson(
+                                rights(given.person()),
+                                order.key() ? given.secret() : null,
+                                order.key() ? null : entrance.plain() + JOIN + given.secret(),
+                                entrance.plain(),
+                                entrance.secure(),
+                                entrance.fingerprint(),
+                                entrance.whyLocal() != null,
+                                entrance.whyLocal() != null ? entrance.whyLocal() : entrance.trouble())));
     }
 
     /** It blocks. */
-    ObjectNode set(JsonNode order) throws IOException {
-        return json(new PeopleKeys(book).set(order.path("name").asString(""), rights(order)));
+    Reply.Person set(Order.SetPerson order) throws IOException {
+        return rights(
+                new PeopleKeys(book).set(order.name(), new PeopleKeys.Rights(order.mayManage(), order.dailyTokens())));
     }
 
     /** It blocks. */
-    ObjectNode remove(JsonNode order) throws IOException {
-        String name = new PeopleKeys(book)
-                .remove(order.path("name").asString(""), order.path("device").asString(""));
-        return JsonMapper.shared().createObjectNode().put("name", name);
+    Reply.Named remove(Order.RemovePerson order) throws IOException {
+        return new Reply.Named(
+                new PeopleKeys(book).remove(order.name(), Objects.requireNonNullElse(order.device(), "")));
     }
 
-    private static PeopleKeys.Rights rights(JsonNode order) {
-        return new PeopleKeys.Rights(
-                order.hasNonNull("may_manage")
-                        ? Boolean.valueOf(order.path("may_manage").asBoolean())
-                        : null,
-                order.hasNonNull("daily_tokens")
-                        ? Long.valueOf(order.path("daily_tokens").asLong())
-                        : null);
-    }
-
-    public static ObjectNode list(PeopleBook book) {
+    public static Reply.People list(PeopleBook book) {
         People all = book.all();
-        ObjectNode answer = JsonMapper.shared().createObjectNode();
-        ArrayNode rows = answer.putArray("people");
-        for (Person person : all.persons().values().stream()
+        return new Reply.People(all.persons().values().stream()
                 .sorted(Comparator.comparing(Person::name, String.CASE_INSENSITIVE_ORDER))
-                .toList()) {
-            List<Device> devices = all.devicesOf(person.id());
-            ObjectNode row = json(person)
-                    .put("tokens_today", book.tokensToday(person))
-                    .put("tokens_this_week", book.tokensOfWeek(person))
-                    .put(
-                            "last_seen",
-                            orNull(devices.stream()
-                                    .mapToLong(book::lastSeen)
-                                    .max()
-                                    .orElse(0)))
-                    .put(
-                            "open_links",
-                            devices.stream()
-                                    .filter(link -> link.linkUntil() > book.nowSeconds())
-                                    .count());
-            ArrayNode keys = row.putArray("devices");
-            devices.stream()
-                    .filter(Device::isKey)
-                    .sorted(Comparator.comparing(Device::name))
-                    .forEach(key ->
-                            keys.addObject().put("name", key.name()).put("last_seen", orNull(book.lastSeen(key))));
-            rows.add(row);
-        }
-        return answer;
+                .map(person -> usage(book, person, all.devicesOf(person.id())))
+                .toList());
+    }
+
+    private static Reply.Usage usage(PeopleBook book, Person person, List<Device> devices) {
+        return new Reply.Usage(
+                rights(person),
+                book.tokensToday(person),
+                book.tokensOfWeek(person),
+                orNull(devices.stream().mapToLong(book::lastSeen).max().orElse(0)),
+                devices.stream()
+                        .filter(link -> link.linkUntil() > book.nowSeconds())
+                        .count(),
+                devices.stream()
+                        .filter(Device::isKey)
+                        .sorted(Comparator.comparing(Device::name))
+                        .map(key -> new Reply.Device(key.name(), orNull(book.lastSeen(key))))
+                        .toList());
     }
 
     private static @Nullable Long orNull(long seconds) {
         return seconds == 0 ? null : seconds;
     }
 
-    private static ObjectNode json(Person person) {
-        return JsonMapper.shared()
-                .createObjectNode()
-                .put("name", person.name())
-                .put("may_manage", person.mayManage())
-                .put("daily_tokens", person.dailyTokens());
+    private static Reply.Person rights(Person person) {
+        return new Reply.Person(person.name(), person.mayManage(), person.dailyTokens());
     }
 }

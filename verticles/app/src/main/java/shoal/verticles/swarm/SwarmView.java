@@ -4,6 +4,7 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
@@ -19,13 +20,13 @@ import shoal.verticles.client.CoordinatorPages;
 import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.Reply;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What one machine can tell about its swarm, as the JSON of {@code shoal status}. */
+/** What one machine can tell about its swarm, for {@code shoal status}. */
 public final class SwarmView {
     private final Peers peers;
     private final SwarmBook book;
@@ -50,91 +51,82 @@ public final class SwarmView {
         return page;
     }
 
-    /** Where the page is served: {@code page}, null without one, and what holds for other devices. Any thread may call it. */
-    public Future<ObjectNode> pages() {
-        ObjectNode json = JsonMapper.shared().createObjectNode().put("page", page);
+    /** Where the page is served. Any thread may call it. */
+    public Future<Reply.Pages> pages() {
         return page == null
-                ? Future.succeededFuture(json)
+                ? Future.succeededFuture(new Reply.Pages(null, null, null, null))
                 : onLoop(() -> bus.ask(Addresses.ENTRANCE, false)).map(entrance -> {
                     boolean isOpen = entrance.whyLocal() == null;
                     boolean isShut = !isOpen && book.people().isOpen();
-                    return json.put("page", api.isLoopback() ? page : entrance.plain())
-                            .put("lan_page", isOpen ? entrance.plain() : null)
-                            .put("secure_page", entrance.secure())
-                            .put(
-                                    "page_trouble",
-                                    entrance.trouble() == null && isShut ? entrance.whyLocal() : entrance.trouble());
+                    return new Reply.Pages(
+                            api.isLoopback() ? page : entrance.plain(),
+                            isOpen ? entrance.plain() : null,
+                            entrance.secure(),
+                            entrance.trouble() == null && isShut ? entrance.whyLocal() : entrance.trouble());
                 });
     }
 
     /** The roster alone, which a machine knows also while nothing runs. */
-    public static ObjectNode roster(SwarmBook book, String software) {
+    public static Reply.Roster roster(SwarmBook book, String software) {
+        return roster(book, member -> row(book, software, member, null, null));
+    }
+
+    private static Reply.Roster roster(SwarmBook book, Function<Member, Reply.Member> row) {
         Roster roster = book.roster();
-        ObjectNode json = JsonMapper.shared()
-                .createObjectNode()
-                .put("swarm", roster.charter().name())
-                .put("private", roster.charter().isPrivate())
-                .put("machine", book.name());
-        ArrayNode members = json.putArray("members");
-        for (Member member : roster.members()) {
-            members.addObject()
-                    .put("name", member.name())
-                    .put("id", member.id().toHex())
-                    .put("administrator", book.administration().administrators().contains(member))
-                    .put(
-                            "version",
-                            member.id().equals(book.machine())
-                                    ? software.replaceFirst("^shoal ", "")
-                                    : book.versions().of(member.id()))
-                    .put("must_upgrade", book.toUpgrade().contains(member))
-                    .put(
-                            "role",
-                            book.administration().hasOwner() && member.equals(roster.owner())
-                                    ? "owner"
-                                    : member.right() == Right.COORDINATE
-                                            ? "standby"
-                                            : member.right().text());
-        }
-        return json;
+        return new Reply.Roster(
+                roster.charter().name(),
+                roster.charter().isPrivate(),
+                book.name(),
+                roster.members().stream().map(row).toList());
+    }
+
+    private static Reply.Member row(
+            SwarmBook book, String software, Member member, @Nullable Boolean isOn, @Nullable PeerConnection link) {
+        boolean isOwner =
+                book.administration().hasOwner() && member.equals(book.roster().owner());
+        String right =
+                member.right() == Right.COORDINATE ? "standby" : member.right().text();
+        return new Reply.Member(
+                member.name(),
+                member.id().toHex(),
+                book.administration().administrators().contains(member),
+                member.id().equals(book.machine())
+                        ? software.replaceFirst("^shoal ", "")
+                        : book.versions().of(member.id()),
+                book.toUpgrade().contains(member),
+                isOwner ? "owner" : right,
+                isOn,
+                link == null ? null : link.way().toString(),
+                link == null ? null : link.way().why());
     }
 
     /** Returns the roster, and which members are online. Any thread may call it. */
-    Future<ObjectNode> members() {
+    Future<Reply.Roster> members() {
         return picture(true).compose(this::members);
     }
 
-    private Future<ObjectNode> members(SwarmPicture swarm) {
-        return peers.connected().map(connected -> {
-            ObjectNode json = roster(book, software);
-            for (JsonNode member : json.path("members")) {
-                NodeId id = NodeId.parse(member.path("id").asString());
-                boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON;
-                ObjectNode row = ((ObjectNode) member).put("online", isOn);
-                connected.stream()
-                        .filter(peer -> isOn
-                                && peer.id().equals(id)
-                                && peer.role() != Role.CLIENT
-                                && !id.equals(book.machine()))
-                        .limit(1)
-                        .forEach(peer -> row.put("way", peer.way().toString())
-                                .put("why", peer.way().why()));
-            }
-            return json;
-        });
+    private Future<Reply.Roster> members(SwarmPicture swarm) {
+        return peers.connected()
+                .map(connected -> roster(book, member -> {
+                    NodeId id = member.id();
+                    boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON;
+                    PeerConnection link = connected.stream()
+                            .filter(peer -> peer.id().equals(id) && peer.role() != Role.CLIENT)
+                            .findFirst()
+                            .orElse(null);
+                    return row(book, software, member, isOn, isOn && !id.equals(book.machine()) ? link : null);
+                }));
     }
 
     /** Adds what the coordinators report to the {@link #members}. Any thread may call it. */
-    public Future<ObjectNode> status() {
+    Future<Reply.Status> status() {
         return picture(true)
                 .compose(swarm -> members(swarm)
-                        .compose(json -> models(swarm).map(models -> {
+                        .compose(roster -> models(swarm).compose(models -> {
                             models.forEach(this::name);
-                            json.put("idle", swarm.hasSteward() && swarm.loads().isEmpty())
-                                    .putArray("models")
-                                    .addAll(models);
-                            return json;
-                        })))
-                .compose(json -> pages().map(json::setAll));
+                            boolean isIdle = swarm.hasSteward() && swarm.loads().isEmpty();
+                            return pages().map(pages -> new Reply.Status(roster, isIdle, models, pages));
+                        })));
     }
 
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.order.Order;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
 
@@ -140,10 +141,10 @@ final class JoinIT {
                     status);
 
             try (var orders = new Orders(kitchen.home.resolve("models_cache/up"), "a test")) {
-                orders.give(Orders.order("status"));
+                orders.give(new Order.Status());
                 Streams.UnderWay answers = atKitchen.begin(2);
                 answers.awaitAll();
-                orders.give(Orders.order("remove").put("member", "attic"));
+                orders.give(new Order.Remove("attic"));
                 assertEquals(expected, answers.texts());
                 JsonNode run = answers.told().getFirst().last().path("shoal");
                 assertTrue(

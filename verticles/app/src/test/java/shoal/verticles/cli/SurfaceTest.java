@@ -1,8 +1,11 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -17,6 +20,9 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.FrameType;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.MountedRoutes;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -54,6 +60,36 @@ class SurfaceTest {
                                 Stream.of(StreamKind.values()).map(each -> numbered("stream", each.number(), each)),
                                 Stream.of(ErrorCode.values()).map(each -> numbered("error", each.number(), each)))
                         .flatMap(lines -> lines));
+    }
+
+    @Test
+    void ordersAndReplies() throws IOException {
+        compare("orders.txt", Stream.concat(orders("user", Order.class), orders("member", MemberOrder.class)));
+    }
+
+    private static Stream<String> orders(String sender, Class<?> family) throws IOException {
+        String manual = Files.readString(REPOSITORY.resolve("docs/internals/PROTOCOL.md"));
+        return Stream.of(family.getPermittedSubclasses()).flatMap(order -> {
+            String name = OrderCodec.nameOf(order);
+            assertTrue(manual.contains("\n| " + sender + " | `" + name + "` |"), "PROTOCOL.md lacks the order " + name);
+            String line = sender + " " + name;
+            return Stream.of(
+                            Stream.of(line),
+                            fields(line + " has ", order),
+                            fields(line + " gives ", OrderCodec.replyType(order)))
+                    .flatMap(lines -> lines);
+        });
+    }
+
+    private static Stream<String> fields(String prefix, Type type) {
+        if (type instanceof ParameterizedType list) {
+            return fields(prefix, list.getActualTypeArguments()[0]);
+        }
+        return Stream.ofNullable(((Class<?>) type).getRecordComponents())
+                .flatMap(Stream::of)
+                .flatMap(field -> Stream.concat(
+                        Stream.of(prefix + field.getName()),
+                        fields(prefix + field.getName() + ".", field.getGenericType())));
     }
 
     private static String numbered(String kind, int number, Enum<?> constant) {

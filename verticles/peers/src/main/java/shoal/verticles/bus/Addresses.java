@@ -21,7 +21,9 @@ import shoal.codec.residency.Runner;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
-import tools.jackson.databind.node.ObjectNode;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 
 /** The event bus's addresses. Those within the process carry the types of their messages, so a wrong pair does not compile. */
 public final class Addresses {
@@ -296,14 +298,14 @@ public final class Addresses {
     /** The guard answers whether the work was handed over. */
     public static final Ask<Local.Leave, Boolean> LEAVE = new Ask<>("local.leave");
 
-    /** What the machine's user asks of {@code up} or {@code join}, and the answer; both are JSON objects. */
-    public static final Ask<String, String> ORDER = new Ask<>("local.order");
+    /** What the machine's user asks of {@code up} or {@code join}. {@link CommandBus#give} has the type of the reply. */
+    public static final Ask<Order<?>, Reply> ORDER = new Ask<>("local.order");
 
-    /** A {@code ticket} of a person's link and the name of its {@code device} give a {@code key}, and the person's {@code name}. */
-    public static final Ask<ObjectNode, ObjectNode> REDEEM_LINK = new Ask<>("local.redeem-link");
+    /** A person's link gives a device its key. */
+    public static final Ask<Local.RedeemLink, Local.DeviceKey> REDEEM_LINK = new Ask<>("local.redeem-link");
 
-    /** Another member asks what this machine can hold, and how fast it is; question and answer are JSON objects. */
-    public static final Ask<String, String> CAPACITY = new Ask<>("local.capacity");
+    /** Another member asks what this machine can hold, and how fast it is. */
+    public static final Ask<MemberOrder.Capacity, Reply.Capacity> CAPACITY = new Ask<>("local.capacity");
 
     /**
      * A machine with a page answers once its listeners agree with its people and its address. Ask with true after adding a person here:
@@ -311,8 +313,9 @@ public final class Addresses {
      */
     public static final Ask<Boolean, Local.Entrance> ENTRANCE = new Ask<>("local.entrance");
 
-    /** Another member tells where it serves the page, and may ask for a certificate; the answer is a JSON object too. */
-    public static final Ask<Local.MemberOrder, String> ENTRANCE_ORDER = new Ask<>("local.entrance-order");
+    /** Another member tells where it serves the page, and may ask for a certificate. */
+    public static final Ask<Local.EntranceOrder, MemberOrder.Entrance> ENTRANCE_ORDER =
+            new Ask<>("local.entrance-order");
 
     /** The inference stage measures its bytes per second for the tensor type of this name. */
     public static final Ask<String, Long> PROBE_SPEED = new Ask<>("local.probe-speed");

@@ -31,6 +31,9 @@ import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 
 /** The event bus as Shoal uses it: bounded JSON text between machines, records within one. */
 public final class CommandBus {
@@ -232,6 +235,11 @@ public final class CommandBus {
     /** @param confirmed as in {@link Addresses#PICTURE} */
     public Future<SwarmPicture> picture(boolean confirmed) {
         return ask(Addresses.PICTURE, new ResidencyInput.Look(confirmed));
+    }
+
+    /** Gives this machine an order of its user. */
+    public <R extends Reply> Future<R> give(Order<R> order) {
+        return ask(Addresses.ORDER, order).map(OrderCodec.<R>replyType(order.getClass())::cast);
     }
 
     /** Asks the handler of a local address; the answer takes as long as it takes. */

@@ -42,6 +42,7 @@ import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.TraceContext;
 import shoal.codec.wire.Urgency;
+import shoal.verticles.order.MemberOrder;
 import shoal.verticles.peer.ForeignSources;
 
 /** What verticles of one process say to each other; passed as they are, without a copy. */
@@ -1106,8 +1107,12 @@ public sealed interface Local {
             @Nullable String fingerprint,
             @Nullable String trouble) {}
 
-    /** The JSON of a {@code Frame.Order}, with the member that sent it. */
-    record MemberOrder(NodeId from, String json) {}
+    record EntranceOrder(NodeId from, MemberOrder.Entrance order) {}
+
+    record RedeemLink(String ticket, String device) {}
+
+    /** @param name of the person whose key it is */
+    record DeviceKey(String key, String name) {}
 
     /** One stage and its note. */
     record ProvenStage(

@@ -34,6 +34,10 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.Pulse;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -44,15 +48,6 @@ import shoal.verticles.peer.Peers;
  * spreads without the owner; each member also calls on the administrators and the first successors at intervals. One event loop.
  */
 public final class MembershipVerticle extends VerticleBase {
-    /** What a member tells the owner when it goes. */
-    public static final Frame.Order LEAVING = new Frame.Order("{\"order\":\"leave\"}");
-
-    /** How the one order begins that any member may give to any other. */
-    public static final String CAPACITY = "{\"order\":\"capacity\",";
-
-    /** What a machine asks the owner when its hello is refused. Only a member gets an answer. */
-    private static final Frame.Order STANDING = new Frame.Order("{\"order\":\"standing\"}");
-
     private static final Logger LOG = LoggerFactory.getLogger(MembershipVerticle.class);
     private static final Duration CALL_INTERVAL = Duration.ofSeconds(5);
     /** While all answer, since a new roster is told at once. A connection without streams lasts twice as long. */
@@ -224,7 +219,8 @@ public final class MembershipVerticle extends VerticleBase {
 
     /** Any process at the owner's address could refuse a hello. On a guest's connection the owner's key is proven before it answers. */
     private Future<Void> askWhetherRemoved(PeerConnection owner) {
-        return owner.ask(StreamKind.MEMBERS, STANDING, ASK_TIMEOUT)
+        return new MemberOrder.Standing()
+                .sendTo(owner, ASK_TIMEOUT)
                 .transform(answer -> isRefusal(answer.cause())
                         ? vertx.executeBlocking(() -> {
                             book.end();
@@ -252,21 +248,46 @@ public final class MembershipVerticle extends VerticleBase {
 
     private void answer(FrameStream stream, Frame question) {
         PeerConnection peer = stream.peer();
-        Future<? extends Frame> answer = switch (question) {
-            case Frame.Order(String json)
-            when peer.id().equals(peers.nodeId()) ->
-                bus.ask(Addresses.ORDER, json).map(Frame.Order::new);
-            case Frame.Order(String json)
-            when peer.right() != Right.GUEST && json.startsWith(CAPACITY) ->
-                bus.ask(Addresses.CAPACITY, json).map(Frame.Order::new);
-            case Frame.Order(String json)
-            when peer.right() != Right.GUEST && json.startsWith("{\"order\":\"entrance\",") ->
-                bus.ask(Addresses.ENTRANCE_ORDER, new Local.MemberOrder(peer.id(), json))
-                        .map(Frame.Order::new);
-            default -> vertx.executeBlocking(() -> answerStranger(peer, question), false);
-        };
+        Future<? extends Frame> answer = question instanceof Frame.Order order
+                ? Future.succeededFuture().compose(_ -> reply(peer, order))
+                : vertx.executeBlocking(() -> answerStranger(peer, question), false);
         answer.onSuccess(frame -> stream.send(frame).onSuccess(_ -> stream.end()))
                 .onFailure(failure -> stream.refuse(code(failure), String.valueOf(failure.getMessage())));
+    }
+
+    private Future<Frame> reply(PeerConnection peer, Frame.Order order) {
+        Future<?> reply = peer.id().equals(peers.nodeId()) ? obeyUser(order) : answerMember(peer, order);
+        return reply.map(OrderCodec::frame);
+    }
+
+    private Future<?> obeyUser(Frame.Order frame) {
+        return OrderCodec.readOrder(frame) instanceof Order<?> order
+                ? bus.give(order)
+                : Future.failedFuture(
+                        "the running Shoal does not know this order. Start it again, so that both are of one version.");
+    }
+
+    private Future<?> answerMember(PeerConnection peer, Frame.Order frame) {
+        if (peer.right() == Right.GUEST) {
+            throw notTaken(frame);
+        }
+        return switch (OrderCodec.readMemberOrder(frame)) {
+            case null -> throw notTaken(frame);
+            case MemberOrder.Standing _ -> Future.succeededFuture(new Reply.Done());
+            case MemberOrder.Capacity order -> bus.ask(Addresses.CAPACITY, order);
+            case MemberOrder.Entrance order ->
+                bus.ask(Addresses.ENTRANCE_ORDER, new Local.EntranceOrder(peer.id(), order));
+            case MemberOrder.People order -> vertx.executeBlocking(() -> people.answer(peer, order), false);
+            case MemberOrder.Leave _ -> vertx.executeBlocking(() -> letGo(peer, frame), false);
+        };
+    }
+
+    private Reply.Done letGo(PeerConnection peer, Frame.Order frame) throws IOException {
+        if (!book.isAdministrator()) {
+            throw notTaken(frame);
+        }
+        new Administrator(book).letGo(peer.id());
+        return new Reply.Done();
     }
 
     private Frame answerStranger(PeerConnection peer, Frame question) throws IOException {
@@ -280,10 +301,7 @@ public final class MembershipVerticle extends VerticleBase {
                 book.consider(news, peer.id(), peer.right());
                 return book.news();
             }
-            case Frame.Order(String json)
-            when json.startsWith(PeopleExchange.ORDER) -> {
-                return people.answer(peer, json);
-            }
+
             case Frame.Redeem _ ->
                 throw new NotAdmittedException(
                         "the machine that made the invitation is no administrator any more. Ask for another.");
@@ -291,19 +309,12 @@ public final class MembershipVerticle extends VerticleBase {
                 return book.considerGuest(news, peer.id())
                         .orElseThrow(() -> new NotAdmittedException("the roster is told to members alone."));
             }
-            case Frame.Order order
-            when book.isAdministrator() && peer.right() != Right.GUEST && order.equals(LEAVING) -> {
-                new Administrator(book).letGo(peer.id());
-                return new Frame.Order("{}");
-            }
-            case Frame.Order order
-            when peer.right() != Right.GUEST && order.equals(STANDING) -> {
-                return new Frame.Order("{}");
-            }
-            default ->
-                throw new PeerRefusedException(
-                        ErrorCode.NOT_ALLOWED, question.type() + " is not taken from this machine.");
+            default -> throw notTaken(question);
         }
+    }
+
+    private static PeerRefusedException notTaken(Frame question) {
+        return new PeerRefusedException(ErrorCode.NOT_ALLOWED, question.type() + " is not taken from this machine.");
     }
 
     private static ErrorCode code(Throwable failure) {

@@ -29,7 +29,6 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.MissingNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The swarm's people as this machine knows them. Reading and counting never block, and any thread may do them. */
@@ -112,16 +111,16 @@ public final class PeopleBook {
 
     /** Follows a change of the administrators. It blocks. */
     void reconsider() {
-        hear(MissingNode.getInstance(), book.machine());
+        hear(List.of(), book.machine());
     }
 
     /** Takes up another machine's {@link #toJson}. It blocks. */
-    synchronized void hear(JsonNode told, NodeId teller) {
+    synchronized void hear(List<String> told, NodeId teller) {
         if (book.right() == Right.GUEST) {
             return;
         }
         PeopleLists next = lists.merge(
-                listsIn(told),
+                told.stream().map(SwarmFile::signed).toList(),
                 book.administrators(),
                 author -> !author.equals(teller) && book.administration().wasAdministrator(author));
         if (book.isAdministrator() && !next.people().equals(People.NONE)) {
@@ -158,8 +157,8 @@ public final class PeopleBook {
         }
     }
 
-    ObjectNode toJson() {
-        return toJson(lists);
+    List<String> signedLists() {
+        return lists.signed().stream().map(SwarmFile::text).toList();
     }
 
     private static ObjectNode toJson(PeopleLists lists) {

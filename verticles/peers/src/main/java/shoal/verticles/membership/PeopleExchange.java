@@ -6,9 +6,11 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
@@ -16,25 +18,19 @@ import shoal.codec.command.CommandException;
 import shoal.codec.member.NotAdmittedException;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Local;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Peers;
-import tools.jackson.core.JacksonException;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Passes the lists of people and their usage between the machines, and takes a link to an administrator.
  * One event loop.
  */
 final class PeopleExchange {
-    /** How each of its orders begins. */
-    static final String ORDER = "{\"order\":\"people\",";
-
     private static final Logger LOG = LoggerFactory.getLogger(PeopleExchange.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
@@ -67,11 +63,12 @@ final class PeopleExchange {
 
     /** Call it after each exchange of rosters, since a list counts only where its author is known as an administrator. */
     void exchange(PeerConnection peer) {
-        tell(peer, people.toJson()).onSuccess(_ -> {
-            if (people.isOpen()) {
-                tell(peer, usage());
-            }
-        });
+        tell(peer, new MemberOrder.People(null, null, people.signedLists(), null))
+                .onSuccess(_ -> {
+                    if (people.isOpen()) {
+                        tellUsage(peer);
+                    }
+                });
     }
 
     private void usageChanged() {
@@ -80,7 +77,7 @@ final class PeopleExchange {
             peers.vertx().setTimer(USAGE_PAUSE.toMillis(), _ -> {
                 isUsageDue = false;
                 saveUsage();
-                withAll(peer -> tell(peer, usage()));
+                withAll(this::tellUsage);
             });
         }
     }
@@ -89,16 +86,21 @@ final class PeopleExchange {
         return peers.vertx().executeBlocking(Executors.callable(people::saveUsage), false);
     }
 
-    private ObjectNode usage() {
-        return JsonMapper.shared().createObjectNode().put("usage", people.usageBytes());
+    private String usage() {
+        return Base64.getEncoder().encodeToString(people.usageBytes());
     }
 
-    private Future<?> tell(PeerConnection peer, ObjectNode news) {
+    private void tellUsage(PeerConnection peer) {
+        tell(peer, new MemberOrder.People(null, null, null, usage()));
+    }
+
+    private Future<?> tell(PeerConnection peer, MemberOrder.People news) {
         return !takesPart(peer) || !book.right().includes(Right.ASK)
                 ? Future.failedFuture("it serves no people")
-                : ask(peer, news)
-                        .compose(told ->
-                                peers.vertx().executeBlocking(Executors.callable(() -> hear(peer, told)), false))
+                : news.sendTo(peer, TIMEOUT)
+                        .compose(told -> peers.vertx()
+                                .executeBlocking(
+                                        Executors.callable(() -> hear(peer, told.lists(), told.usage())), false))
                         .onFailure(failure -> LOG.debug("no people from {}: {}", peer, failure.getMessage()));
     }
 
@@ -108,59 +110,43 @@ final class PeopleExchange {
                 && !peer.id().equals(book.machine());
     }
 
-    private static Future<JsonNode> ask(PeerConnection peer, ObjectNode fields) {
-        return Future.succeededFuture()
-                .compose(_ -> peer.ask(
-                        StreamKind.MEMBERS,
-                        new Frame.Order(ORDER + fields.toString().substring(1)),
-                        TIMEOUT))
-                .map(answer -> JsonMapper.shared().readTree(((Frame.Order) answer).json()));
-    }
-
     /** A member that only asks may tell of its own use alone. */
-    private void hear(PeerConnection peer, JsonNode told) {
-        people.hear(told, peer.id());
-        if (told.has("usage")) {
+    private void hear(PeerConnection peer, @Nullable List<String> lists, @Nullable String usage) {
+        people.hear(Objects.requireNonNullElse(lists, List.of()), peer.id());
+        if (usage != null) {
             people.hearUsage(
-                    Base64.getDecoder().decode(told.path("usage").asString("")),
-                    peer.right().includes(Right.COMPUTE) ? null : peer.id());
+                    Base64.getDecoder().decode(usage), peer.right().includes(Right.COMPUTE) ? null : peer.id());
         }
     }
 
     /** It blocks. */
-    Frame answer(PeerConnection peer, String order) throws IOException {
+    Reply.PeopleNews answer(PeerConnection peer, MemberOrder.People told) throws IOException {
         if (!takesPart(peer)) {
             throw new NotAdmittedException("the people are told to members that may ask.");
         }
         try {
-            JsonNode told = JsonMapper.shared().readTree(order);
-            hear(peer, told);
-            ObjectNode answer = told.has("ticket")
-                    ? redeemHere(told).setAll(people.toJson())
-                    : told.has("usage") ? usage() : people.toJson();
-            return new Frame.Order(answer.toString());
-        } catch (JacksonException | IllegalArgumentException damaged) {
+            hear(peer, told.lists(), told.usage());
+            if (told.ticket() instanceof String ticket) {
+                Local.DeviceKey given = redeemHere(ticket, Objects.requireNonNullElse(told.device(), ""));
+                return new Reply.PeopleNews(given.key(), given.name(), people.signedLists(), null);
+            }
+            return told.usage() != null
+                    ? new Reply.PeopleNews(null, null, null, usage())
+                    : new Reply.PeopleNews(null, null, people.signedLists(), null);
+        } catch (IllegalArgumentException damaged) {
             throw new MalformedException("that is no news of people", damaged);
         }
     }
 
-    private ObjectNode redeemHere(JsonNode wish) throws IOException {
-        PeopleKeys.Given given = new PeopleKeys(people)
-                .redeem(wish.path("ticket").asString(""), wish.path("device").asString(""));
-        return JsonMapper.shared()
-                .createObjectNode()
-                .put("key", given.secret())
-                .put("name", given.person().name());
+    private Local.DeviceKey redeemHere(String ticket, String device) throws IOException {
+        PeopleKeys.Given given = new PeopleKeys(people).redeem(ticket, device);
+        return new Local.DeviceKey(given.secret(), given.person().name());
     }
 
-    /**
-     * Completes with the key and its person's name, once this machine takes that key.
-     *
-     * @param wish has the {@code ticket} and the {@code device}
-     */
-    Future<ObjectNode> redeem(ObjectNode wish) {
+    /** Completes once this machine takes the key. */
+    Future<Local.DeviceKey> redeem(Local.RedeemLink wish) {
         if (book.isAdministrator()) {
-            return peers.vertx().executeBlocking(() -> redeemHere(wish), false);
+            return peers.vertx().executeBlocking(() -> redeemHere(wish.ticket(), wish.device()), false);
         }
         List<Future<PeerConnection>> calls = book.administrators().stream()
                 .map(id ->
@@ -169,10 +155,12 @@ final class PeopleExchange {
         return Future.any(calls)
                 .compose(_ ->
                         calls.stream().filter(Future::succeeded).findFirst().orElseThrow())
-                .compose(peer -> ask(peer, wish.deepCopy().setAll(people.toJson()))
+                .compose(peer -> new MemberOrder.People(wish.ticket(), wish.device(), people.signedLists(), null)
+                        .sendTo(peer, TIMEOUT)
                         .compose(told -> peers.vertx().executeBlocking(() -> {
-                            people.hear(told, peer.id());
-                            return ((ObjectNode) told).retain("key", "name");
+                            hear(peer, told.lists(), null);
+                            return new Local.DeviceKey(
+                                    Objects.requireNonNull(told.key()), Objects.requireNonNull(told.name()));
                         })))
                 .recover(
                         failure -> Future.failedFuture(

@@ -100,7 +100,11 @@ record SwarmFile(NodeId owner, Signed membership, SwarmRecords records, Ledger l
     }
 
     static Signed signed(JsonNode base64) {
-        return Signed.parse(ByteBuffer.wrap(Base64.getDecoder().decode(base64.asString(""))));
+        return signed(base64.asString(""));
+    }
+
+    static Signed signed(String base64) {
+        return Signed.parse(ByteBuffer.wrap(Base64.getDecoder().decode(base64)));
     }
 
     static String text(Signed signed) {

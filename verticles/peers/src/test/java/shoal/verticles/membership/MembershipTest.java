@@ -42,13 +42,12 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Machines with real keys, stores and connections, and only the verticle that keeps the roster. */
 @ExtendWith(VertxExtension.class)
@@ -373,11 +372,7 @@ final class MembershipTest {
         assertTrue(takes(anns).test(restarted));
         assertFalse(takes(bens).test(restarted));
         assertThrows(IllegalStateException.class, () -> add(attic, "Eve", true));
-        for (Signed list : owner.book
-                .people()
-                .toJson()
-                .path("lists")
-                .valueStream()
+        for (Signed list : owner.book.people().signedLists().stream()
                 .map(SwarmFile::signed)
                 .toList()) {
             assertFalse(StandardCharsets.ISO_8859_1
@@ -400,7 +395,7 @@ final class MembershipTest {
         String thiefs = add(attic, "Eve", true);
         cellar.await(takes(anns)
                 .and(book -> book.roster().member(attic.book.machine()).isEmpty()));
-        cellar.book.people().hear(attic.book.people().toJson(), owner.book.machine());
+        cellar.book.people().hear(attic.book.people().signedLists(), owner.book.machine());
         assertFalse(takes(thiefs).test(cellar.book));
     }
 
@@ -408,11 +403,8 @@ final class MembershipTest {
     void aMemberTakesALinkToItsAdministratorOnce() throws Exception {
         Machine attic = join("attic", Right.COMPUTE);
         var exchange = new PeopleExchange(vertx.getOrCreateContext(), attic.peers, attic.book);
-        ObjectNode wish = JsonMapper.shared()
-                .createObjectNode()
-                .put("ticket", add(owner, "Ann", false))
-                .put("device", "iPhone");
-        String key = exchange.redeem(wish).await().path("key").asString();
+        var wish = new Local.RedeemLink(add(owner, "Ann", false), "iPhone");
+        String key = exchange.redeem(wish).await().key();
         assertEquals(
                 "iPhone", attic.book.people().all().withKey(key).orElseThrow().name());
         assertEquals(

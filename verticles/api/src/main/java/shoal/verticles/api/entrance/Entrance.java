@@ -243,7 +243,7 @@ public final class Entrance implements OwnOrigins {
                         failure -> LOG.info("no certificate from {}: {}", signer.toShortHex(), failure.getMessage()));
     }
 
-    private Future<String> grant(SwarmBook book, Local.MemberOrder order, String wish) {
+    private Future<String> grant(SwarmBook book, Local.EntranceOrder order, String wish) {
         return book.isAdministrator() && OtherPages.maySeeText(book, order.from())
                 ? vertx.executeBlocking(() ->
                         certificates(book).grant(wish, book.administrators().contains(order.from())))

@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
@@ -15,18 +16,14 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.wire.Feature;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.MemberOrder;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.Reach;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Exchanges {@link PageCard}s with the other members, and carries wishes for certificates to the administrators. One event loop. */
 final class OtherPages {
@@ -90,7 +87,7 @@ final class OtherPages {
         own = card;
         return Future.join(withPage()
                         .filter(id -> !id.equals(book.machine()) && !card.equals(sent.put(id, card)))
-                        .map(id -> ask(id, card.toOrder()))
+                        .map(id -> ask(id, card.toOrder(null, null)))
                         .toList())
                 .otherwiseEmpty();
     }
@@ -101,19 +98,18 @@ final class OtherPages {
         sent.clear();
     }
 
-    private Future<JsonNode> ask(NodeId id, ObjectNode order) {
+    private Future<MemberOrder.Entrance> ask(NodeId id, MemberOrder.Entrance order) {
         return peers.connect(id)
                 .compose(peer -> !peer.has(Feature.ENTRANCE)
                         ? Future.failedFuture("it runs an earlier version")
-                        : peer.ask(StreamKind.MEMBERS, new Frame.Order(order.toString()), TIMEOUT)
-                                .map(answer -> hear(peer, ((Frame.Order) answer).json()))
+                        : order.sendTo(peer, TIMEOUT)
+                                .map(answer -> hear(peer, answer))
                                 .onFailure(_ -> sent.remove(id)))
                 .onFailure(failure -> LOG.debug("no card from {}: {}", id.toShortHex(), failure.getMessage()));
     }
 
-    private JsonNode hear(PeerConnection peer, String text) {
-        JsonNode json = JsonMapper.shared().readTree(text);
-        PageCard told = PageCard.of(json);
+    private MemberOrder.Entrance hear(PeerConnection peer, MemberOrder.Entrance order) {
+        PageCard told = PageCard.of(order);
         boolean isNear = peer.way().isDirect()
                 && (Reach.isLoopback(peer.remote()) || peer.remote().host().equals(told.address()));
         PageCard card = isNear ? told : told.fromAfar();
@@ -121,21 +117,18 @@ final class OtherPages {
         if (!card.equals(cards.put(peer.id(), card))) {
             onNews.run();
         }
-        return json;
+        return order;
     }
 
     /** @param grant turns a wish into the answer to it */
-    Future<String> answer(Local.MemberOrder order, Function<String, Future<String>> grant) {
+    Future<MemberOrder.Entrance> answer(Local.EntranceOrder order, Function<String, Future<String>> grant) {
         if (withPage().noneMatch(order.from()::equals)) {
             return Future.failedFuture("the machine has no page");
         }
-        return peers.connect(order.from()).compose(peer -> {
-            JsonNode wish = hear(peer, order.json()).path("wish");
-            return wish.isString()
-                    ? grant.apply(wish.asString())
-                            .map(pem -> own.toOrder().put("granted", pem).toString())
-                    : Future.succeededFuture(own.toOrder().toString());
-        });
+        return peers.connect(order.from())
+                .compose(peer -> hear(peer, order.order()).wish() instanceof String wish
+                        ? grant.apply(wish).map(pem -> own.toOrder(null, pem))
+                        : Future.succeededFuture(own.toOrder(null, null)));
     }
 
     /** The administrator with the greatest authority, as far as it answers. */
@@ -149,8 +142,8 @@ final class OtherPages {
     }
 
     Future<String> wish(NodeId administrator, String wish) {
-        return ask(administrator, own.toOrder().put("wish", wish))
-                .map(answer -> answer.path("granted").asString(""))
+        return ask(administrator, own.toOrder(wish, null))
+                .map(answer -> Objects.requireNonNullElse(answer.granted(), ""))
                 .onFailure(_ -> {
                     failed.add(administrator);
                     sent.remove(administrator); // Its next card makes it count again.

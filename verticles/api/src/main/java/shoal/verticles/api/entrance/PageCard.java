@@ -3,11 +3,9 @@ package shoal.verticles.api.entrance;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
-import shoal.verticles.api.http.Replies;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.identity.SwarmNames;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
+import shoal.verticles.order.MemberOrder;
 
 /**
  * Where one machine serves the page, as it tells the other members.
@@ -32,37 +30,18 @@ record PageCard(String address, int port, int number, int securePort, String nam
         }
     }
 
-    static PageCard of(JsonNode json) {
-        JsonNode signs = json.path("signs");
-        return new PageCard(
-                json.path("address").asString(""),
-                json.path("port").asInt(0),
-                json.path("number").asInt(0),
-                json.path("secure_port").asInt(0),
-                json.path("named").asString(""),
-                signs.isObject()
-                        ? new Authority.Id(
-                                signs.path("generation").asInt(0),
-                                signs.path("made").asLong(0),
-                                signs.path("fingerprint").asString(""))
-                        : null);
+    static PageCard of(MemberOrder.Entrance told) {
+        Authority.Id signs = told.signs() instanceof MemberOrder.Signs id
+                ? new Authority.Id(id.generation(), id.made(), id.fingerprint())
+                : null;
+        return new PageCard(told.address(), told.port(), told.number(), told.securePort(), told.named(), signs);
     }
 
-    ObjectNode toOrder() {
-        ObjectNode json = Replies.object()
-                .put("order", "entrance")
-                .put("address", address)
-                .put("port", port)
-                .put("number", number)
-                .put("secure_port", securePort)
-                .put("named", named);
-        if (signs != null) {
-            json.putObject("signs")
-                    .put("generation", signs.generation())
-                    .put("made", signs.madeSeconds())
-                    .put("fingerprint", signs.fingerprint());
-        }
-        return json;
+    MemberOrder.Entrance toOrder(@Nullable String wish, @Nullable String granted) {
+        MemberOrder.Signs id = signs == null
+                ? null
+                : new MemberOrder.Signs(signs.generation(), signs.madeSeconds(), signs.fingerprint());
+        return new MemberOrder.Entrance(address, port, number, securePort, named, id, wish, granted);
     }
 
     /** What is left for a machine in another network, where the same address is somebody else's. */

@@ -7,16 +7,19 @@ import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.Function;
+import shoal.codec.wire.Right;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RouteRights;
-import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
-import tools.jackson.databind.json.JsonMapper;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -31,14 +34,14 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
         router.get("/v1/shoal/members").handler(request -> answer(request, this::members));
         router.post("/v1/shoal/invitations").handler(request -> answer(request, this::invite));
         router.get("/v1/shoal/people")
-                .handler(request -> answer(request, _ -> give(Replies.object().put("order", "people"))));
+                .handler(
+                        request -> answer(request, _ -> give(new Order.People()).map(MemberRoutes::json)));
         router.post("/v1/shoal/people").handler(request -> answer(request, this::addPerson));
         router.delete("/v1/shoal/people/:name")
                 .handler(request -> answer(
                         request,
-                        _ -> give(Replies.object()
-                                .put("order", "remove-person")
-                                .put("name", request.pathParam("name")))));
+                        _ -> give(new Order.RemovePerson(request.pathParam("name"), null))
+                                .map(MemberRoutes::json)));
     }
 
     private void answer(RoutingContext request, Function<RoutingContext, Future<ObjectNode>> json) {
@@ -50,18 +53,20 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
     }
 
     private Future<ObjectNode> members(RoutingContext request) {
-        return give(Replies.object().put("order", "members"))
-                .map(json -> json.put("invites_here", json.path("may_invite").asBoolean())
-                        .put(
-                                "may_invite",
-                                json.path("may_invite").asBoolean()
-                                        && rights.is(RouteRights.Caller.OWN_USER, request)));
+        return give(new Order.Members())
+                .map(members -> json(members)
+                        .put("invites_here", members.mayInvite())
+                        .put("may_invite", mayInvite(members, request)));
+    }
+
+    private boolean mayInvite(Reply.Members members, RoutingContext request) {
+        return members.mayInvite() && rights.is(RouteRights.Caller.OWN_USER, request);
     }
 
     private Future<ObjectNode> invite(RoutingContext request) {
-        return members(request)
-                .compose(roster -> {
-                    if (!roster.path("may_invite").asBoolean()) {
+        return give(new Order.Members())
+                .compose(members -> {
+                    if (!mayInvite(members, request)) {
                         throw ApiException.of(
                                 403,
                                 "permission_error",
@@ -71,36 +76,33 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                 })
                 .compose(body -> give(invitation(Fields.text(body, "", "role"))))
                 // QR has a denser mode for capitals, and join takes either case.
-                .map(made -> withQrCode(made, made.path("code").asString().toUpperCase(Locale.ROOT))
+                .map(made -> withQrCode(made, made.code().toUpperCase(Locale.ROOT))
                         .put("local_only", profile.quic().isLoopback()));
     }
 
     private Future<ObjectNode> addPerson(RoutingContext request) {
         return bodies.read(request)
-                .compose(body -> give(Replies.object()
-                        .put("order", "add-person")
-                        .put("name", Fields.text(body, "", "name"))
-                        .put(
-                                "may_manage",
-                                Fields.isGiven(body.path("may_manage"))
-                                        ? Boolean.valueOf(Fields.flag(body, "may_manage"))
-                                        : null)))
-                .map(made -> withQrCode(made, made.path("link").asString()));
+                .compose(body -> give(new Order.AddPerson(
+                        Fields.text(body, "", "name"),
+                        false,
+                        null,
+                        Fields.isGiven(body.path("may_manage"))
+                                ? Boolean.valueOf(Fields.flag(body, "may_manage"))
+                                : null,
+                        null)))
+                .map(made -> withQrCode(made, Objects.requireNonNull(made.link())));
     }
 
-    private static ObjectNode invitation(String role) {
+    private static Order.Invite invitation(String role) {
         if (!List.of("standby", "compute", "ask").contains(role)) {
             throw ApiException.wrong("role", "role must be standby, compute or ask");
         }
-        return Replies.object()
-                .put("order", "invite")
-                .put("right", role.equals("ask") ? "ASK" : "COMPUTE")
-                .put("may_coordinate", role.equals("standby"))
-                .put("seconds", VALID.toSeconds())
-                .put("uses", 1);
+        return new Order.Invite(
+                role.equals("ask") ? Right.ASK : Right.COMPUTE, VALID.toSeconds(), 1, role.equals("standby"));
     }
 
-    private static ObjectNode withQrCode(ObjectNode made, String text) {
+    private static ObjectNode withQrCode(Reply reply, String text) {
+        ObjectNode made = json(reply);
         QrCode code = QrCode.encodeText(text, QrCode.Ecc.LOW);
         ArrayNode rows = made.putArray("qr");
         for (int y = -QUIET_ZONE; y < code.size + QUIET_ZONE; y++) {
@@ -113,12 +115,15 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
         return made;
     }
 
-    private Future<ObjectNode> give(ObjectNode order) {
-        return bus.ask(Addresses.ORDER, order.toString())
+    private static ObjectNode json(Reply reply) {
+        return (ObjectNode) OrderCodec.json(reply);
+    }
+
+    private <R extends Reply> Future<R> give(Order<R> order) {
+        return bus.give(order)
                 .recover(failure -> Future.failedFuture(
                         failure instanceof CommandBus.LocalFailure
                                 ? failure
-                                : ApiException.notReady("this machine is still starting; try again in a moment")))
-                .map(text -> (ObjectNode) JsonMapper.shared().readTree(text));
+                                : ApiException.notReady("this machine is still starting; try again in a moment")));
     }
 }

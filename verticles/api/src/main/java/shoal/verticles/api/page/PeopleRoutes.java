@@ -18,6 +18,7 @@ import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.PeopleKeys;
 import tools.jackson.databind.node.ObjectNode;
@@ -51,11 +52,10 @@ public record PeopleRoutes(
             return Future.succeededFuture();
         }
         String device = Bounds.abridge(body.path("device").asString(""), Member.MAX_NAME_BYTES);
-        return bus.ask(
-                        Addresses.REDEEM_LINK,
-                        Replies.object().put("ticket", ticket).put("device", device))
+        return bus.ask(Addresses.REDEEM_LINK, new Local.RedeemLink(ticket, device))
                 .recover(failure -> Future.failedFuture(refusal(failure)))
-                .onSuccess(given -> write(request, given));
+                .onSuccess(given ->
+                        write(request, Replies.object().put("key", given.key()).put("name", given.name())));
     }
 
     private static ApiException refusal(Throwable failure) {

@@ -54,6 +54,7 @@ import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.OrderCodec;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
@@ -160,7 +161,7 @@ final class EntranceTest {
     }
 
     private static Frame wish(Machine from, Machine to, String wish) {
-        var order = new Frame.Order(PageCard.CLOSED.toOrder().put("wish", wish).toString());
+        var order = OrderCodec.frame(PageCard.CLOSED.toOrder(wish, null));
         return from.peers
                 .connect(to.book.machine())
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, order, BOUND))

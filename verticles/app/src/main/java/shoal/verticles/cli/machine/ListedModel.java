@@ -14,8 +14,8 @@ import shoal.codec.models.ModelFiles;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.Order;
 import shoal.verticles.store.StoreCatalog;
-import shoal.verticles.swarm.Orders;
 
 /** A model of {@code shoal list}, for a command that opens the file itself, such as {@code plan}, {@code inspect} or {@code generate}. */
 public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles files) {
@@ -52,9 +52,7 @@ public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles fil
     public Optional<ModelPreview> preview() throws IOException {
         Optional<Path> file = wholeFile();
         if (file.isEmpty() && machine.isRunning()) {
-            file = Optional.of(machine.give(Orders.order("header").put("model", entry.name()))
-                            .path("path")
-                            .asString(""))
+            file = Optional.of(machine.give(new Order.Header(entry.name())).path())
                     .filter(path -> !path.isEmpty())
                     .map(Path::of);
         }

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 import shoal.verticles.swarm.Orders;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The store of this machine's swarm. {@code --store} and SHOAL_STORE may name that folder, or the one that has it as {@code up} or {@code join}.
@@ -104,7 +104,7 @@ public record MachineStore(Path path, SwarmBook book) {
         return new Orders(path, "shoal " + Version.number());
     }
 
-    public JsonNode give(ObjectNode order) throws IOException {
+    public <R extends Reply> R give(Order<R> order) throws IOException {
         try (Orders orders = orders()) {
             return orders.give(order);
         }

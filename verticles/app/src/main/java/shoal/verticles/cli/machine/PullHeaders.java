@@ -9,10 +9,9 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.identity.LocalProof;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.order.Order;
 import shoal.verticles.swarm.Variables;
 import shoal.verticles.web.Tokens;
-import tools.jackson.databind.JsonNode;
 
 /** A pull runs in the machine, which has the variables of its own start. This brings it the shell's token, and tells what else differs. */
 final class PullHeaders {
@@ -24,16 +23,16 @@ final class PullHeaders {
         if (machine == null) {
             return headers;
         }
-        JsonNode there;
+        Map<String, String> there;
         try {
-            there = machine.give(Orders.order("variables"));
+            there = machine.give(new Order.Variables()).values();
         } catch (IOException earlierVersion) {
             return headers;
         }
         SortedMap<String, String> here = new Variables(shell).ofDownloads();
         var differing = new ArrayList<String>();
         for (Map.Entry<String, String> each : here.entrySet()) {
-            if (!there.path(each.getKey()).asString("").equals(each.getValue())) {
+            if (!there.getOrDefault(each.getKey(), "").equals(each.getValue())) {
                 differing.add(each.getKey());
             }
         }
@@ -42,7 +41,7 @@ final class PullHeaders {
                     + ". To take them: shoal restart, or for a service shoal service install");
         }
         // The token is for the shell's hub, and must reach no other.
-        if (there.path("HF_ENDPOINT").asString("").equals(here.getOrDefault("HF_ENDPOINT", ""))) {
+        if (there.getOrDefault("HF_ENDPOINT", "").equals(here.getOrDefault("HF_ENDPOINT", ""))) {
             Stream.of("HF_TOKEN", "HUGGING_FACE_HUB_TOKEN")
                     .filter(name -> !shell.getOrDefault(name, "").isBlank())
                     .findFirst()

@@ -18,7 +18,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.TextFile;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -45,16 +46,13 @@ public record SwarmPage(URI base, @Nullable Path keyFile) {
     }
 
     static SwarmPage of(MachineStore machine, @Nullable Path keyFile) throws IOException {
-        JsonNode told = machine.give(Orders.order("page"));
-        if (!told.path("page").isString()) {
+        Reply.Page told = machine.give(new Order.Page());
+        if (!(told.page() instanceof String page)) {
             throw new IOException("this machine may not ask \"" + machine.swarmName() + "\". Run this on "
                     + machine.book().roster().owner().name() + ".");
         }
         return new SwarmPage(
-                parse(told.path("page").asString()),
-                keyFile == null && told.path("key_file").isString()
-                        ? Path.of(told.path("key_file").asString())
-                        : keyFile);
+                parse(page), keyFile == null && told.keyFile() instanceof String named ? Path.of(named) : keyFile);
     }
 
     public static URI parse(String at) throws IOException {

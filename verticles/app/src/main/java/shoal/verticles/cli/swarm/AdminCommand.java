@@ -8,7 +8,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.order.Order;
 
 /** Appoints and dismisses the machines that can stand in for the owner. */
 @Command(
@@ -38,9 +38,8 @@ public final class AdminCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         String name = store.find()
-                .give(Orders.order(action == Action.ADD ? "appoint" : "dismiss").put("member", member))
-                .path("name")
-                .asString();
+                .give(action == Action.ADD ? new Order.Appoint(member) : new Order.Dismiss(member))
+                .name();
         System.out.println(TerminalSize.now()
                 .wrap(name
                         + (action == Action.ADD

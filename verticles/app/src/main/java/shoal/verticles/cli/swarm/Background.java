@@ -20,6 +20,7 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.order.Order;
 import shoal.verticles.service.LogReader;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.service.OwnProgram;
@@ -219,7 +220,7 @@ final class Background {
 
     private boolean answers() {
         try {
-            machine.give(Orders.order("started"));
+            machine.give(new Order.Started());
             return true;
         } catch (IOException notYet) {
             return false;

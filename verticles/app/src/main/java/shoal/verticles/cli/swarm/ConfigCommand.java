@@ -29,8 +29,8 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.Suggestion;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.Order;
 import shoal.verticles.swarm.MachineSettings;
-import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.SavedSettings;
 import shoal.verticles.swarm.SettingNames;
 import shoal.verticles.swarm.SettingScope;
@@ -297,9 +297,7 @@ public final class ConfigCommand implements Callable<Integer> {
 
     private static boolean holdsAtOnce(MachineStore running, String key, JsonNode value) {
         try {
-            return running.give(Orders.order("setting").put("key", key).set("value", value))
-                    .path("holds")
-                    .asBoolean(false);
+            return running.give(new Order.Setting(key, value)).holds();
         } catch (IOException olderOrStarting) {
             return false;
         }
@@ -324,7 +322,7 @@ public final class ConfigCommand implements Callable<Integer> {
 
     /** The swarm's models load anew with it, on every machine that hears of it. */
     private void sign(MachineStore signer, String key, JsonNode value) throws IOException {
-        signer.give(Orders.order("configure").put("key", key).set("value", value));
+        signer.give(new Order.Configure(key, value));
         machine = new MachineStore(signer.path(), SwarmBook.open(signer.path()).orElseThrow());
     }
 }

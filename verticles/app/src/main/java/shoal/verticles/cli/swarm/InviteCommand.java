@@ -27,8 +27,9 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.swarm.Orders;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -111,9 +112,8 @@ public final class InviteCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         if (page) {
             requireAlone("--page");
-            String address =
-                    store.find().give(Orders.order("page")).path("own_page").asString("");
-            if (address.isEmpty()) {
+            String address = store.find().give(new Order.Page()).ownPage();
+            if (address == null) {
                 throw new IOException(
                         "this machine has no page, or runs an earlier Shoal. Use shoal invite without --page.");
             }
@@ -144,19 +144,16 @@ public final class InviteCommand implements Callable<Integer> {
             throw new ProfileException("--uses is " + uses + ", allowed are 1.." + Roster.MAX_MEMBERS + ".");
         }
         MachineStore found = store.find();
-        JsonNode answer = found.give(Orders.order("invite")
-                .put("right", right.name())
-                .put("seconds", valid.toSeconds())
-                .put("uses", uses)
-                .put("may_coordinate", !withoutStandby));
-        if (withoutStandby && !answer.has("may_coordinate")) {
+        Reply.Invitation answer =
+                found.give(new Order.Invite(Right.valueOf(right.name()), valid.toSeconds(), uses, !withoutStandby));
+        if (withoutStandby && answer.mayCoordinate() == null) {
             throw new IOException("the running shoal up is too old for --no-standby. Start it again.");
         }
         if (json) {
-            System.out.println(answer);
+            System.out.println(OrderCodec.json(answer));
         } else {
             InvitationText.print(
-                    answer.path("code").asString(),
+                    answer.code(),
                     right.name().toLowerCase(Locale.ROOT) + ", " + expires.strip() + ", "
                             + (uses == 1 ? "one machine" : uses + " machines"),
                     System.err, // Scripts take the code from the one line of standard output.
@@ -180,10 +177,7 @@ public final class InviteCommand implements Callable<Integer> {
         Set<Hash256> tickets =
                 meant.stream().map(entry -> entry.invitation().ticket()).collect(Collectors.toSet());
         if (found.isRunning()) {
-            ObjectNode order = Orders.order("withdraw");
-            ArrayNode named = order.putArray("tickets");
-            tickets.forEach(ticket -> named.add(ticket.toHex()));
-            found.give(order);
+            found.give(new Order.Withdraw(tickets.stream().map(Hash256::toHex).toList()));
         } else {
             try (FileChannel lock = SeedLinks.tryLock(found.path())) {
                 if (lock == null) {

@@ -28,6 +28,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
+import shoal.verticles.order.Reply;
 import shoal.verticles.store.ModelSplitter;
 import shoal.verticles.swarm.HomeNetwork;
 import shoal.verticles.swarm.MachineSettings;
@@ -35,7 +36,6 @@ import shoal.verticles.swarm.MemberMachine;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.Redemption;
 import shoal.verticles.swarm.RoleStores;
-import tools.jackson.databind.JsonNode;
 
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
 @Command(
@@ -229,7 +229,7 @@ public final class JoinCommand implements Callable<Integer> {
                     () -> console.say((machine.holdsLayers() ? "handing over; a second Ctrl-C ends it at once. " : "")
                             + "This machine stays a member: shoal join starts it again."));
             try {
-                JsonNode pages = machine.start(
+                Reply.Pages pages = machine.start(
                         console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
                 machine.onPipeline(waitsFor -> console.say(
                         waitsFor.isEmpty()

@@ -7,7 +7,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.order.Order;
 
 /** Ends this machine's own membership. */
 @Command(
@@ -28,8 +28,7 @@ public final class LeaveCommand implements Callable<Integer> {
                     + "\" and cannot leave it, though another administrator can remove it. shoal down stops it; to end the swarm, remove its members and delete "
                     + found.path() + ".");
         }
-        boolean told = found.isRunning()
-                && found.give(Orders.order("leave")).path("owner_told").asBoolean();
+        boolean told = found.isRunning() && found.give(new Order.Leave()).ownerTold();
         found.book().end();
         System.out.println("This machine has left \"" + name + "\"; the model's files stay in " + found.path() + "."
                 + (told

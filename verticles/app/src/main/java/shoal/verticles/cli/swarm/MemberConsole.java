@@ -17,7 +17,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.membership.SwarmBook;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.Reply;
 
 /** Tells a member's user which layers come to the machine, and how far they are. */
 final class MemberConsole {
@@ -83,9 +83,9 @@ final class MemberConsole {
         }
     }
 
-    /** Prints the first line. @param pages as {@link SwarmView#pages} */
-    void begin(JsonNode pages) throws InterruptedException {
-        String page = pages.path("page").stringValue(null);
+    /** Prints the first line. */
+    void begin(Reply.Pages pages) throws InterruptedException {
+        String page = pages.page();
         if (book.right().includes(Right.COMPUTE)) {
             heard.await(FIRST_LINE_DELAY.toMillis(), TimeUnit.MILLISECONDS);
         }

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -9,7 +10,9 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 import shoal.verticles.swarm.SwarmView;
 import tools.jackson.databind.JsonNode;
 
@@ -26,10 +29,14 @@ public final class MembersCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         MachineStore found = store.find();
-        JsonNode status = found.isRunning()
-                ? found.give(Orders.order("status"))
-                : SwarmView.roster(found.book(), "shoal " + Version.number());
-        System.out.println(json ? status.path("members") : StatusText.members(status) + StatusText.upgrades(status));
+        Reply.Status status = found.isRunning() ? found.give(new Order.Status()) : null;
+        Reply.Roster roster =
+                status == null ? SwarmView.roster(found.book(), "shoal " + Version.number()) : status.roster();
+        List<JsonNode> models = status == null ? List.of() : status.models();
+        System.out.println(
+                json
+                        ? OrderCodec.json(roster.members())
+                        : StatusText.members(roster, models) + StatusText.upgrades(roster));
         return CommandLine.ExitCode.OK;
     }
 }

@@ -24,6 +24,7 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.Reply;
 import shoal.verticles.peer.Reach;
 import shoal.verticles.swarm.ArrivingFile;
 import shoal.verticles.swarm.OwnerMachine;
@@ -98,8 +99,8 @@ final class OwnerConsole {
         tellReach(ErrorLine.printable(machine.router())); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
-        JsonNode pages = Blocking.await(view.pages());
-        String page = pages.path("page").asString();
+        Reply.Pages pages = Blocking.await(view.pages());
+        String page = pages.page();
         out.println("page and API  " + page + StatusText.forPeople(pages));
         out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
         if (invites) {

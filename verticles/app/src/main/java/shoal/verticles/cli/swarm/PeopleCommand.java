@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -17,10 +18,10 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 import shoal.verticles.swarm.PeopleDesk;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Lists, adds, changes and removes the people whom the swarm serves. */
 @Command(
@@ -95,31 +96,35 @@ public final class PeopleCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        String verb = action.name().toLowerCase(Locale.ROOT);
-        requireFits(verb);
-        ObjectNode order = Orders.order(action == Action.LIST ? "people" : verb + "-person")
-                .put("name", String.join(" ", words))
-                .put("key", key)
-                .put("device", device)
-                .put("may_manage", mayManage)
-                .put("daily_tokens", dailyTokens == null ? null : Long.valueOf(tokens(dailyTokens)));
+        requireFits(action.name().toLowerCase(Locale.ROOT));
+        String name = String.join(" ", words);
+        Long limit = dailyTokens == null ? null : Long.valueOf(tokens(dailyTokens));
         MachineStore machine = store.find();
-        JsonNode answer = action == Action.LIST && !machine.isRunning()
-                ? PeopleDesk.list(machine.book().people())
-                : machine.give(order);
-        if (json) {
-            System.out.println(action == Action.LIST ? answer.path("people") : answer);
-            return CommandLine.ExitCode.OK;
-        }
         switch (action) {
-            case LIST ->
-                System.out.println(PeopleText.table(
-                        answer.path("people"), machine.book().people().nowSeconds()));
-            case ADD -> PeopleText.printAdded(answer);
-            case SET -> System.out.println(TerminalSize.now().wrap(PeopleText.rights(answer)));
-            case REMOVE -> System.out.println(TerminalSize.now().wrap(PeopleText.removed(answer, device)));
+            case LIST -> {
+                Reply.People all = machine.isRunning()
+                        ? machine.give(new Order.People())
+                        : PeopleDesk.list(machine.book().people());
+                long now = machine.book().people().nowSeconds();
+                System.out.println(json ? OrderCodec.json(all.people()) : PeopleText.table(all.people(), now));
+            }
+            case ADD -> {
+                Reply.AddedPerson added = machine.give(new Order.AddPerson(name, key, device, mayManage, limit));
+                if (json) {
+                    System.out.println(OrderCodec.json(added));
+                } else {
+                    PeopleText.printAdded(added);
+                }
+            }
+            case SET -> print(machine.give(new Order.SetPerson(name, mayManage, limit)), PeopleText::rights);
+            case REMOVE ->
+                print(machine.give(new Order.RemovePerson(name, device)), gone -> PeopleText.removed(gone, device));
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    private <R extends Reply> void print(R reply, Function<R, String> text) {
+        System.out.println(json ? OrderCodec.json(reply) : TerminalSize.now().wrap(text.apply(reply)));
     }
 
     private void requireFits(String verb) {

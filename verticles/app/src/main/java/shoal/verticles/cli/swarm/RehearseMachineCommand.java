@@ -17,9 +17,9 @@ import picocli.CommandLine.Command;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 import shoal.verticles.swarm.Orders;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Runs {@code up} and {@code join} on loopback for a few answers, as the training run for a machine's AOT cache. The JVM loads all classes
@@ -39,12 +39,8 @@ public final class RehearseMachineCommand implements Callable<Integer> {
         try (var owner =
                 new Machine(new UpCommand(), BundledModel.temporaryCopy().toString(), directory.resolve("up"))) {
             owner.chat();
-            JsonNode invitation = owner.give(Orders.order("invite")
-                    .put("right", Right.COMPUTE.name())
-                    .put("seconds", BOUND.toSeconds())
-                    .put("uses", 1));
-            try (var member =
-                    new Machine(new JoinCommand(), invitation.path("code").asString(), directory.resolve("join"))) {
+            Reply.Invitation invitation = owner.give(new Order.Invite(Right.COMPUTE, BOUND.toSeconds(), 1, null));
+            try (var member = new Machine(new JoinCommand(), invitation.code(), directory.resolve("join"))) {
                 member.chat();
             }
             return CommandLine.ExitCode.OK;
@@ -71,11 +67,11 @@ public final class RehearseMachineCommand implements Callable<Integer> {
         }
 
         /** Waits for its start. */
-        JsonNode give(ObjectNode order) throws IOException, InterruptedException {
+        <R extends Reply> R give(Order<R> order) throws IOException, InterruptedException {
             long end = System.nanoTime() + BOUND.toNanos();
             while (true) {
                 try (var orders = new Orders(store, "rehearsal")) {
-                    orders.give(Orders.order("started"));
+                    orders.give(new Order.Started());
                     return orders.give(order);
                 } catch (IOException notYet) {
                     if (thread.join(POLL) || System.nanoTime() - end > 0) {
@@ -87,7 +83,7 @@ public final class RehearseMachineCommand implements Callable<Integer> {
 
         /** The JDK's newer client would bring a thousand classes into the cache. */
         void chat() throws IOException, InterruptedException {
-            String page = give(Orders.order("page")).path("page").asString();
+            String page = give(new Order.Page()).page();
             for (String route : List.of("/v1/chat/completions", "/api/chat")) {
                 var request =
                         (HttpURLConnection) URI.create(page + route).toURL().openConnection(Proxy.NO_PROXY);

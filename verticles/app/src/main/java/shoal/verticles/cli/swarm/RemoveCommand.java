@@ -9,8 +9,8 @@ import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.swarm.Orders;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 
 /** Ends a membership. */
 @Command(
@@ -30,9 +30,8 @@ public final class RemoveCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         MachineStore machine = store.find();
-        JsonNode answer = machine.give(Orders.order("remove").put("member", member));
-        System.out.println(
-                answer.path("name").asString() + " is removed, and the invitation that it used is withdrawn.");
+        Reply.Named answer = machine.give(new Order.Remove(member));
+        System.out.println(answer.name() + " is removed, and the invitation that it used is withdrawn.");
         if (machine.book().roster().charter().isPrivate()
                 && SwarmBook.open(machine.path())
                         .filter(book -> !book.administration().hasOwner())

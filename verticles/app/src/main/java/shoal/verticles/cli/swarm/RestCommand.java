@@ -7,6 +7,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -25,7 +26,7 @@ import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.order.Order;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Pauses a node because the machine's owner needs it, or resumes it. */
@@ -116,7 +117,7 @@ public abstract class RestCommand implements Callable<Integer> {
         InetAddress host = InetAddress.getByName(named.getHost());
         if (own == null
                 || !(host.isLoopbackAddress() || NetworkInterface.getByInetAddress(host) != null)
-                || !own.give(Orders.order("page")).path("page").asString("").endsWith(":" + named.getPort())) {
+                || !Objects.toString(own.give(new Order.Page()).page(), "").endsWith(":" + named.getPort())) {
             throw new IOException(named
                     + " is not the page of this machine. Run the command on that machine, or name its --store DIR.");
         }

@@ -10,8 +10,10 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
 import shoal.verticles.swarm.Orders;
-import tools.jackson.databind.JsonNode;
 
 /** Shows what the swarm does now. */
 @Command(
@@ -37,8 +39,8 @@ public final class StatusCommand implements Callable<Integer> {
         try (Orders orders = store.find().orders()) {
             String shown = "";
             while (true) {
-                JsonNode status = orders.give(Orders.order("status"));
-                String text = json ? status.toString() : StatusText.of(status);
+                Reply.Status status = orders.give(new Order.Status());
+                String text = json ? OrderCodec.json(status).toString() : StatusText.of(status);
                 if (!text.equals(shown)) {
                     boolean redraws = watch && !json && TerminalSize.isTerminal();
                     Terminal.control(System.out, redraws ? "\u001b[H\u001b[2J" : shown.isEmpty() || json ? "" : "\n");

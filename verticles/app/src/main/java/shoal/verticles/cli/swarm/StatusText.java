@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -20,10 +21,11 @@ import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
 
-/** Lays the JSON of {@link SwarmView} out for a terminal. Other machines wrote much of it, so all of it is made printable. */
+/** Lays a swarm's status out for a terminal. Other machines wrote much of it, so all of it is made printable. */
 final class StatusText {
     private StatusText() {}
 
@@ -40,22 +42,19 @@ final class StatusText {
         };
     }
 
-    static String of(JsonNode status) {
+    static String of(Reply.Status status) {
         var parts = new ArrayList<String>();
-        parts.add(ErrorLine.printable("\"" + status.path("swarm").asString() + "\""
-                        + (status.path("private").asBoolean() ? ", private" : "")
-                        + (status.path("page").isString()
-                                ? "      page and API  " + status.path("page").asString()
+        parts.add(ErrorLine.printable("\"" + status.roster().swarm() + "\""
+                        + (status.roster().isPrivate() ? ", private" : "")
+                        + (status.pages().page() != null
+                                ? "      page and API  " + status.pages().page()
                                 : ""))
-                + forPeople(status));
-        status.path("models").forEach(model -> parts.add(model(model)));
-        if (status.path("models").isEmpty() && status.path("page").isString()) {
-            parts.add(
-                    status.path("idle").asBoolean(false)
-                            ? "No model is loaded. shoal run MODEL loads one."
-                            : "No coordinator answers yet.");
+                + forPeople(status.pages()));
+        status.models().forEach(model -> parts.add(model(model)));
+        if (status.models().isEmpty() && status.pages().page() != null) {
+            parts.add(status.idle() ? "No model is loaded. shoal run MODEL loads one." : "No coordinator answers yet.");
         }
-        parts.add(members(status));
+        parts.add(members(status.roster(), status.models()));
         String links = links(status);
         if (!links.isEmpty()) {
             parts.add(links);
@@ -63,15 +62,15 @@ final class StatusText {
         return String.join("\n\n", parts);
     }
 
-    /** The lines that follow the page's address, each after a line break. @param pages as {@link SwarmView#pages} */
-    static String forPeople(JsonNode pages) {
-        String plain = pages.path("lan_page").asString("");
-        String secure = pages.path("secure_page").asString("");
-        boolean isNews = !plain.isEmpty() && !plain.equals(pages.path("page").asString(""));
+    /** The lines that follow the page's address, each after a line break. */
+    static String forPeople(Reply.Pages pages) {
+        String plain = Objects.toString(pages.lanPage(), "");
+        String secure = Objects.toString(pages.securePage(), "");
+        boolean isNews = !plain.isEmpty() && !plain.equals(pages.page());
         String addresses = secure + (!isNews ? "" : secure.isEmpty() ? plain : ", or without encryption " + plain);
         return Stream.of(
                         addresses.isEmpty() ? "" : "other devices " + addresses,
-                        pages.path("page_trouble").asString(""))
+                        Objects.toString(pages.pageTrouble(), ""))
                 .filter(line -> !line.isEmpty())
                 .map(line -> "\n" + ErrorLine.printable(line))
                 .collect(Collectors.joining());
@@ -214,36 +213,30 @@ final class StatusText {
         return text.toString();
     }
 
-    static String members(JsonNode status) {
+    static String members(Reply.Roster roster, List<JsonNode> models) {
         var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE", "VERSION")));
-        List<String> coordinating = status.path("models")
-                .valueStream()
+        List<String> coordinating = models.stream()
                 .map(model -> model.at("/coordinator/name").asString(""))
                 .toList();
-        for (JsonNode member : status.path("members")) {
-            String role = member.path("role").asString();
-            String state = name(member).equals(status.path("machine").asString())
-                    ? "this machine"
-                    : !member.has("online") ? "unknown" : member.path("online").asBoolean() ? "online" : "offline";
+        for (Reply.Member member : roster.members()) {
+            String role = member.role();
+            String presence = member.online() == null ? "unknown" : member.online() ? "online" : "offline";
             rows.add(List.of(
-                    name(member),
-                    member.path("id").asString().substring(0, 8),
-                    (role.equals("standby") && coordinating.contains(name(member)) ? "coordinator" : role)
-                            + (member.path("administrator").asBoolean(false) && !role.equals("owner") ? ", admin" : ""),
-                    state,
-                    member.path("version").asString("").isEmpty()
-                            ? "unknown"
-                            : member.path("version").asString()));
+                    member.name(),
+                    member.id().substring(0, 8),
+                    (role.equals("standby") && coordinating.contains(member.name()) ? "coordinator" : role)
+                            + (member.administrator() && !role.equals("owner") ? ", admin" : ""),
+                    member.name().equals(roster.machine()) ? "this machine" : presence,
+                    member.version().isEmpty() ? "unknown" : member.version()));
         }
         return Columns.of(rows);
     }
 
     /** To follow the members; empty if all can follow administrators. */
-    static String upgrades(JsonNode status) {
-        String names = status.path("members")
-                .valueStream()
-                .filter(member -> member.path("must_upgrade").asBoolean(false))
-                .map(StatusText::name)
+    static String upgrades(Reply.Roster roster) {
+        String names = roster.members().stream()
+                .filter(Reply.Member::mustUpgrade)
+                .map(Reply.Member::name)
                 .collect(Collectors.joining(", "));
         return names.isEmpty()
                 ? ""
@@ -255,19 +248,24 @@ final class StatusText {
     }
 
     /** One row for each pair of machines: this machine's own links, and those that the nodes report. */
-    private static String links(JsonNode status) {
+    private static String links(Reply.Status status) {
         var rows = new TreeMap<String, List<String>>();
-        status.path("members")
-                .valueStream()
-                .filter(member -> member.has("way"))
-                .forEach(member -> link(rows, status.path("machine").asString(), name(member), member));
-        for (JsonNode model : status.path("models")) {
+        for (Reply.Member member : status.roster().members()) {
+            if (member.way() instanceof String way) {
+                link(rows, status.roster().machine(), member.name(), way, Objects.toString(member.why(), ""));
+            }
+        }
+        for (JsonNode model : status.models()) {
             var names = new HashMap<String, String>();
             model.path("nodes").forEach(node -> names.put(node.path("id").asString(), name(node)));
             for (JsonNode node : model.path("nodes")) {
                 node.path("ways")
-                        .forEach(way ->
-                                link(rows, name(node), names.get(way.path("to").asString()), way));
+                        .forEach(way -> link(
+                                rows,
+                                name(node),
+                                names.get(way.path("to").asString()),
+                                way.path("way").asString(),
+                                way.path("why").asString()));
             }
         }
         return rows.isEmpty()
@@ -276,12 +274,10 @@ final class StatusText {
                         .toList());
     }
 
-    private static void link(Map<String, List<String>> rows, String from, @Nullable String to, JsonNode way) {
+    private static void link(Map<String, List<String>> rows, String from, @Nullable String to, String way, String why) {
         if (to != null && !from.equals(to)) {
             String pair = from.compareTo(to) < 0 ? from + " – " + to : to + " – " + from;
-            rows.putIfAbsent(
-                    pair,
-                    List.of(pair, way.path("way").asString(), way.path("why").asString()));
+            rows.putIfAbsent(pair, List.of(pair, way, why));
         }
     }
 

@@ -15,14 +15,13 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 import shoal.verticles.service.UserService;
-import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.RoleStores;
 import shoal.verticles.swarm.SavedSettings;
 import shoal.verticles.swarm.SettingScope;
-import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.MissingNode;
 
 /** Makes a member the owner of a new swarm, which has the name, the settings and the models of its old one. */
 record Successor(MachineStore member) {
@@ -73,18 +72,15 @@ record Successor(MachineStore member) {
     /** Only the owner coordinates a private swarm, so there no other administrator can help. */
     private void requireOrphaned() throws IOException {
         boolean isPrivate = member.book().roster().charter().isPrivate();
-        JsonNode members =
-                member.isRunning() ? member.give(Orders.order("members")).path("members") : MissingNode.getInstance();
-        for (JsonNode other : members) {
-            boolean leads = other.path("role").asString().equals("owner")
-                    || !isPrivate && other.path("administrator").asBoolean(false);
+        List<Reply.Member> members =
+                member.isRunning() ? member.give(new Order.Members()).roster().members() : List.of();
+        for (Reply.Member other : members) {
+            boolean leads = other.role().equals("owner") || !isPrivate && other.administrator();
             if (leads
-                    && other.path("online").asBoolean(false)
-                    && !other.path("id")
-                            .asString()
-                            .equals(member.book().machine().toHex())) {
-                throw new ProfileException(other.path("name").asString() + " is online and administers \""
-                        + member.swarmName() + "\", which therefore needs no successor.");
+                    && Boolean.TRUE.equals(other.online())
+                    && !other.id().equals(member.book().machine().toHex())) {
+                throw new ProfileException(other.name() + " is online and administers \"" + member.swarmName()
+                        + "\", which therefore needs no successor.");
             }
         }
     }

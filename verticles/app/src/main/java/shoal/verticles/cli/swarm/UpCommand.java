@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -33,8 +34,9 @@ import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 import shoal.verticles.swarm.MachineSettings;
-import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.OwnerMachine;
 import shoal.verticles.swarm.RoleStores;
 import tools.jackson.databind.JsonNode;
@@ -179,14 +181,12 @@ public final class UpCommand implements Callable<Integer> {
         }
         if (!withoutInvitation) {
             var machine = new MachineStore(settings.store(), book);
-            JsonNode invitation = machine.give(Orders.order("invite")
-                    .put("right", Right.COMPUTE.name())
-                    .put("seconds", InviteCommand.VALID.toSeconds())
-                    .put("uses", InviteCommand.USES));
+            Reply.Invitation invitation = machine.give(
+                    new Order.Invite(Right.COMPUTE, InviteCommand.VALID.toSeconds(), InviteCommand.USES, null));
             InvitationText.printFirst(
-                    invitation.path("code").asString(),
+                    invitation.code(),
                     book.roster().charter(),
-                    machine.give(Orders.order("page")).path("own_page").asString(""));
+                    Objects.toString(machine.give(new Order.Page()).ownPage(), ""));
         }
         return CommandLine.ExitCode.OK;
     }

@@ -1,0 +1,63 @@
+package shoal.verticles.order;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.PeerConnection;
+
+/**
+ * What one member asks of another. The names of the records and their components are protocol: see {@link OrderCodec}.
+ *
+ * @param <R> the reply
+ */
+public sealed interface MemberOrder<R> {
+    default Future<R> sendTo(PeerConnection peer, Duration timeout) {
+        return Future.succeededFuture() // An order that is too long fails the future, and does not throw.
+                .compose(_ -> peer.ask(StreamKind.MEMBERS, OrderCodec.frame(this), timeout))
+                .map(answer -> OrderCodec.readReply(this, answer));
+    }
+
+    /** Tells an administrator that the sender goes. */
+    record Leave() implements MemberOrder<Reply.Done> {}
+
+    /** What a machine asks the owner when its hello is refused. Only a member gets an answer. */
+    record Standing() implements MemberOrder<Reply.Done> {}
+
+    /** @param types the tensor types for which the receiver is to measure its speed */
+    record Capacity(List<String> types) implements MemberOrder<Reply.Capacity> {}
+
+    /**
+     * Has the signed lists of people or their usage, in base64, and is answered in kind.
+     *
+     * @param ticket of a link that an administrator is to redeem for the device
+     */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    record People(
+            @Nullable String ticket,
+            @Nullable String device,
+            @Nullable List<String> lists,
+            @Nullable String usage) implements MemberOrder<Reply.PeopleNews> {}
+
+    /**
+     * Tells where the sender serves the page, and is answered in kind.
+     *
+     * @param wish for a certificate, which the answer has {@code granted} as PEM
+     */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    record Entrance(
+            String address,
+            int port,
+            int number,
+            int securePort,
+            String named,
+            @Nullable Signs signs,
+            @Nullable String wish,
+            @Nullable String granted)
+            implements MemberOrder<Entrance> {}
+
+    /** The authority that an administrator holds. @param made in seconds since 1970 */
+    record Signs(int generation, long made, String fingerprint) {}
+}

@@ -1,0 +1,155 @@
+package shoal.verticles.order;
+
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
+
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.annotation.JsonValue;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/** What a machine answers to an {@link Order}. Commands print these with {@code --json}, and HTTP routes pass some on. */
+public sealed interface Reply {
+    record Done() implements Reply {}
+
+    /** @param name of the machine or person that the order has meant */
+    record Named(String name) implements Reply {}
+
+    /**
+     * @param idle whether no model is loaded or loading
+     * @param models what each coordinator answers at {@code /v1/shoal/nodes}, in the form of its own version
+     */
+    record Status(
+            @JsonUnwrapped Roster roster,
+            boolean idle,
+            List<JsonNode> models,
+            @JsonUnwrapped Pages pages) implements Reply {}
+
+    record Members(@JsonUnwrapped Roster roster, boolean mayInvite) implements Reply {}
+
+    /** @param machine the name of the one that answers */
+    record Roster(String swarm, @JsonProperty("private") boolean isPrivate, String machine, List<Member> members) {}
+
+    /**
+     * @param version empty if it is not known
+     * @param online null while the machine that lists the members does not run
+     * @param way how the member is connected, and {@code why} so; null if it is not
+     */
+    @JsonInclude(NON_NULL)
+    record Member(
+            String name,
+            String id,
+            boolean administrator,
+            String version,
+            boolean mustUpgrade,
+            String role,
+            @Nullable Boolean online,
+            @Nullable String way,
+            @Nullable String why) {}
+
+    /** @param page null on a machine that may not ask; the other addresses are for other devices */
+    record Pages(
+            @Nullable String page,
+            @Nullable String lanPage,
+            @Nullable String securePage,
+            @Nullable String pageTrouble) {}
+
+    /** @param ownPage the page's address with the proof that its visitor is this machine's user */
+    record Page(
+            @Nullable String page,
+            @Nullable String ownPage,
+            @Nullable String keyFile) implements Reply {}
+
+    /** @param absent the names of members that compute, but have not answered */
+    record Capacities(List<Capacity> machines, List<String> absent) implements Reply {}
+
+    /**
+     * What one member can give. The machine that has asked adds the round trip and the name.
+     *
+     * @param speeds bytes of weights per second, by tensor type; null for a version that measures none
+     */
+    @JsonInclude(NON_NULL)
+    record Capacity(
+            String host,
+            long memoryBytes,
+            long gpuBytes,
+            double gpuSpeedup,
+            long cores,
+            long threads,
+            @Nullable Map<String, Long> speeds,
+            @Nullable Long roundTripNanos,
+            @Nullable String name)
+            implements Reply {
+        public Capacity measured(int usedThreads, Map<String, Long> byType) {
+            return new Capacity(
+                    host, memoryBytes, gpuBytes, gpuSpeedup, cores, usedThreads, byType, roundTripNanos, name);
+        }
+
+        public Capacity withRoundTrip(long nanos) {
+            return new Capacity(host, memoryBytes, gpuBytes, gpuSpeedup, cores, threads, speeds, nanos, name);
+        }
+
+        public Capacity named(String member) {
+            return new Capacity(
+                    host, memoryBytes, gpuBytes, gpuSpeedup, cores, threads, speeds, roundTripNanos, member);
+        }
+    }
+
+    /** @param path of a file with the header; empty if no machine has sent that in time */
+    record Header(String path) implements Reply {}
+
+    /** Shoal 0.2 tells only the code. */
+    @JsonInclude(NON_NULL)
+    record Invitation(
+            String code, @Nullable String id, @Nullable Boolean mayCoordinate) implements Reply {}
+
+    record Left(boolean ownerTold) implements Reply {}
+
+    /** @param dailyTokens 0 for no limit */
+    record Person(String name, boolean mayManage, long dailyTokens) implements Reply {}
+
+    /** Has either a key or a link. */
+    record AddedPerson(
+            @JsonUnwrapped Person person,
+            @JsonInclude(NON_NULL) @Nullable String key,
+            @JsonInclude(NON_NULL) @Nullable String link,
+            String page,
+            @Nullable String securePage,
+            @Nullable String fingerprint,
+            boolean localOnly,
+            @Nullable String trouble)
+            implements Reply {}
+
+    record People(List<Usage> people) implements Reply {}
+
+    /** @param lastSeen in seconds since 1970; null for never */
+    record Usage(
+            @JsonUnwrapped Person person,
+            long tokensToday,
+            long tokensThisWeek,
+            @Nullable Long lastSeen,
+            long openLinks,
+            List<Device> devices) {}
+
+    record Device(String name, @Nullable Long lastSeen) {}
+
+    /** @param holds false if only a new start can apply the value */
+    record Setting(boolean holds) implements Reply {}
+
+    record Variables(@JsonValue Map<String, String> values) implements Reply {
+        @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+        public Variables {}
+    }
+
+    /** The answer to {@link MemberOrder.People}. A redeemed ticket adds the device's key and its person's name. */
+    @JsonInclude(NON_NULL)
+    record PeopleNews(
+            @Nullable String key,
+            @Nullable String name,
+            @Nullable List<String> lists,
+            @Nullable String usage) implements Reply {}
+}

@@ -1,0 +1,5 @@
+/** The orders that a machine takes from its user and from other members, their replies, and their JSON. */
+@NullMarked
+package shoal.verticles.order;
+
+import org.jspecify.annotations.NullMarked;

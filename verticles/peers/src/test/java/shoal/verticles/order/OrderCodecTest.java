@@ -1,0 +1,101 @@
+package shoal.verticles.order;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.base.MalformedException;
+import shoal.codec.wire.Frame;
+import tools.jackson.databind.node.NullNode;
+
+/** The texts are in the form that Shoal 0.4 sends. */
+class OrderCodecTest {
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            {"order":"status"} | {"swarm":"home","private":true,"machine":"a","members":[{"name":"a","id":"01","administrator":true,"version":"0.4.0","must_upgrade":false,"role":"owner","online":true,"way":"direct","why":"near"}],"idle":false,"models":[{"model":"m","gain":1.5,"reason":null}],"page":"http://a","lan_page":null,"secure_page":null,"page_trouble":null}
+            {"order":"members"} | {"swarm":"home","private":false,"machine":"a","members":[{"name":"b","id":"02","administrator":false,"version":"","must_upgrade":true,"role":"ask","online":false}],"may_invite":true}
+            {"order":"page"} | {"page":"http://a","own_page":"http://a#b","key_file":null}
+            {"order":"started"} | {}
+            {"order":"capacities","types":["Q4_K"]} | {"machines":[{"host":"h","memory_bytes":8,"gpu_bytes":0,"gpu_speedup":1.0,"cores":2,"threads":1,"speeds":{"Q4_K":5},"round_trip_nanos":7,"name":"a"}],"absent":["b"]}
+            {"order":"header","model":"m"} | {"path":""}
+            {"order":"invite","right":"ASK","seconds":60,"uses":1,"may_coordinate":false} | {"code":"sh1-a","id":"01","may_coordinate":false}
+            {"order":"invite","right":"COMPUTE","seconds":60,"uses":1} | {"code":"sh1-a"}
+            {"order":"withdraw","tickets":["01"]} | {}
+            {"order":"remove","member":"b"} | {"name":"b"}
+            {"order":"appoint","member":"b"} | {"name":"b"}
+            {"order":"dismiss","member":"b"} | {"name":"b"}
+            {"order":"leave"} | {"owner_told":true}
+            {"order":"people"} | {"people":[{"name":"Ann","may_manage":false,"daily_tokens":0,"tokens_today":1,"tokens_this_week":2,"last_seen":null,"open_links":1,"devices":[{"name":"phone","last_seen":9}]}]}
+            {"order":"add-person","name":"Ann","key":false,"device":null,"may_manage":null,"daily_tokens":5} | {"name":"Ann","may_manage":false,"daily_tokens":5,"link":"l","page":"p","secure_page":null,"fingerprint":null,"local_only":true,"trouble":"t"}
+            {"order":"set-person","name":"Ann","may_manage":true,"daily_tokens":null} | {"name":"Ann","may_manage":true,"daily_tokens":0}
+            {"order":"remove-person","name":"Ann","device":"phone"} | {"name":"Ann"}
+            {"order":"configure","key":"compute.contextLength","value":512} | {}
+            {"order":"setting","key":"api.keyFile","value":null} | {"holds":false}
+            {"order":"variables"} | {"HF_HOME":"/h","https_proxy":"p"}
+            """)
+    void aUsersOrderAndItsReplyKeepTheirBytes(String question, String answer) {
+        Order<?> order = OrderCodec.readOrder(new Frame.Order(question));
+        assertEquals(question, OrderCodec.frame(order).json());
+        assertEquals(
+                answer,
+                OrderCodec.frame(OrderCodec.readReply(order, new Frame.Order(answer)))
+                        .json());
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            {"order":"leave"} | {}
+            {"order":"standing"} | {}
+            {"order":"capacity","types":[]} | {"host":"h","memory_bytes":8,"gpu_bytes":0,"gpu_speedup":1.0,"cores":2,"threads":1,"speeds":{}}
+            {"order":"people","lists":[]} | {"lists":["AA=="]}
+            {"order":"people","usage":"AA=="} | {"usage":"AQ=="}
+            {"order":"people","ticket":"t","device":"d","lists":[]} | {"key":"k","name":"Ann","lists":[]}
+            {"order":"entrance","address":"","port":0,"number":0,"secure_port":0,"named":"","wish":"w"} | {"order":"entrance","address":"10.0.0.1","port":80,"number":1,"secure_port":443,"named":"","signs":{"generation":1,"made":2,"fingerprint":"f"},"granted":"g"}
+            """)
+    void aMembersOrderAndItsReplyKeepTheirBytes(String question, String answer) {
+        MemberOrder<?> order = OrderCodec.readMemberOrder(new Frame.Order(question));
+        assertEquals(question, OrderCodec.frame(order).json());
+        assertEquals(
+                answer,
+                OrderCodec.frame(OrderCodec.readReply(order, new Frame.Order(answer)))
+                        .json());
+    }
+
+    @Test
+    void theOrderOfKeysAndUnknownKeysDoNotMatter() {
+        var frame = new Frame.Order("{ \"types\": [\"F16\", null], \"later\": 1, \"order\": \"capacity\" }");
+        assertEquals(new MemberOrder.Capacity(List.of("F16")), OrderCodec.readMemberOrder(frame));
+        assertNull(OrderCodec.readOrder(frame));
+    }
+
+    @Test
+    void whatAnOlderMachineLeavesOutIsEmpty() {
+        var member = new Reply.Member("a", "", false, "", false, "", null, null, null);
+        assertEquals(
+                new Reply.Status(
+                        new Reply.Roster("", false, "", List.of(member)),
+                        false,
+                        List.of(),
+                        new Reply.Pages(null, null, null, null)),
+                OrderCodec.readReply(new Order.Status(), new Frame.Order("{\"members\":[{\"name\":\"a\"}]}")));
+    }
+
+    @Test
+    void aSettingCanBeUnset() {
+        var frame = new Frame.Order("{\"order\":\"setting\",\"key\":\"k\",\"value\":null}");
+        assertEquals(new Order.Setting("k", NullNode.getInstance()), OrderCodec.readOrder(frame));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "null", "[]", "{\"cores\":", "{\"cores\":[]}"})
+    void aDamagedReplyIsMalformed(String text) {
+        assertThrows(
+                MalformedException.class,
+                () -> OrderCodec.readReply(new MemberOrder.Capacity(List.of()), new Frame.Order(text)));
+    }
+}
