@@ -440,6 +440,7 @@ class HouseTest {
         may("verticles.scrub", "codec.metainfo");
         may("verticles.inferencestage", "codec.metainfo", "codec.swarm");
         may("verticles.driver", "codec.base");
+        may("verticles.api.entrance", "verticles.driver");
         may("verticles.order", "codec.base", "codec.wire", "verticles.peer");
         for (String user : List.of(
                 "bus", "membership", "forecast", "api.entrance", "api.page", "swarm", "cli.machine", "cli.swarm")) {

@@ -12,7 +12,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
@@ -39,7 +38,7 @@ final class Listeners {
     }
 
     /** Opens these, and closes the others with their connections. It never fails. */
-    Future<?> keep(Set<Place> wanted) {
+    Future<EntranceInput.Listening> keep(Set<Place> wanted) {
         troubles.keySet().retainAll(wanted);
         Future<?> done = Future.succeededFuture();
         for (Place place : List.copyOf(open.keySet())) {
@@ -53,7 +52,7 @@ final class Listeners {
                 done = done.transform(_ -> listen(place, place.port)).andThen(tried -> note(place, tried));
             }
         }
-        return done.otherwiseEmpty();
+        return done.otherwiseEmpty().map(_ -> state());
     }
 
     private Future<HttpServer> listen(Place place, int port) {
@@ -83,13 +82,10 @@ final class Listeners {
         }
     }
 
-    /** 0 unless it is open. */
-    int port(Place place) {
-        return open.get(place) instanceof HttpServer server ? server.actualPort() : 0;
-    }
-
-    Stream<String> troubles() {
-        return troubles.values().stream();
+    private EntranceInput.Listening state() {
+        var ports = new HashMap<Place, Integer>();
+        open.forEach((place, server) -> ports.put(place, server.actualPort()));
+        return new EntranceInput.Listening(ports, List.copyOf(troubles.values()));
     }
 
     /** As a browser writes it. */

@@ -214,16 +214,17 @@ final class EntranceTest {
             var secure = new Listeners.Place("127.0.0.1", taken.getLocalPort(), true);
             var blocked = new Listeners.Place("127.0.0.1", taken.getLocalPort(), false);
             var plain = new Listeners.Place("127.0.0.1", 0, false);
-            listeners.keep(Set.of(secure, blocked, plain)).await();
-            assertTrue(listeners.port(secure) > taken.getLocalPort());
-            assertEquals(1, listeners.troubles().count());
-            try (var client = new Socket("127.0.0.1", listeners.port(plain))) {
+            EntranceInput.Listening open =
+                    listeners.keep(Set.of(secure, blocked, plain)).await();
+            assertTrue(open.ports().get(secure) > taken.getLocalPort());
+            assertEquals(1, open.troubles().size());
+            try (var client = new Socket("127.0.0.1", open.ports().get(plain))) {
                 client.getOutputStream().write("GET / HTTP/1.1\r\nHost: a\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                 asked.get();
-                listeners.keep(Set.of()).await();
+                open = listeners.keep(Set.of()).await();
                 assertEquals(-1, client.getInputStream().read());
             }
-            assertEquals(0, listeners.troubles().count());
+            assertEquals(0, open.troubles().size());
         }
     }
 
