@@ -74,7 +74,7 @@ class HouseTest {
             "verticles.link",
             "verticles.audit",
             "verticles.models",
-            "verticles.picture",
+            "verticles.swarmstate",
             "verticles.api");
 
     /** Each may use those before it. */
@@ -149,7 +149,7 @@ class HouseTest {
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
         may("codec.people", "codec.base", "codec.member", "codec.serving");
-        for (String user : List.of("membership", "api.http", "api.page", "api.routing", "swarm", "cli.swarm")) {
+        for (String user : List.of("membership", "api.http", "api.page", "api.routing", "machine", "cli.swarm")) {
             may("verticles." + user, "codec.people");
         }
         for (String user : List.of("api", "api.http", "api.page", "api.routing")) {
@@ -158,9 +158,9 @@ class HouseTest {
         may("codec.residency", "codec.base", "codec.command", "codec.member", "codec.models", "codec.wire");
         may("codec.models", "codec.gguf", "codec.member");
         may("codec.serving.world", "codec.member", "codec.swarm");
-        may("verticles.picture", "verticles.client");
+        may("verticles.swarmstate", "verticles.client");
         may("verticles.api.routing", "codec.command", "verticles.client");
-        may("verticles.swarm", "verticles.inferencestage");
+        may("verticles.machine", "verticles.inferencestage");
         // These read the picture of the swarm, or a part of it.
         for (String reader : List.of(
                 "api",
@@ -178,7 +178,7 @@ class HouseTest {
                 "launcher",
                 "membership",
                 "models",
-                "picture")) {
+                "swarmstate")) {
             may("verticles." + reader, "codec.models", "codec.residency");
         }
         List.of("codec.serving", "codec.serving.world")
@@ -187,7 +187,7 @@ class HouseTest {
         may("verticles.cli", "verticles.cli.machine");
         may("verticles.api.ollama", "verticles.config");
         may("verticles.launcher", "verticles.coordinator.model");
-        may("verticles.swarm", "verticles.coordinator.model", "codec.command");
+        may("verticles.machine", "verticles.coordinator.model", "codec.command");
         may("verticles.cli.files", "verticles.cli.machine", "verticles.membership", "codec.models");
         may("verticles.cli.machine", "codec.wire", "verticles.identity", "verticles.service");
         for (String user : List.of(
@@ -198,7 +198,7 @@ class HouseTest {
                 "verticles.api.routing",
                 "verticles.api.ollama",
                 "verticles.launcher",
-                "verticles.swarm",
+                "verticles.machine",
                 "verticles.cli.swarm")) {
             may(user, "codec.residency");
         }
@@ -239,8 +239,8 @@ class HouseTest {
                 "verticles.peer",
                 "verticles.store",
                 "verticles.web");
-        may("verticles.swarm", "verticles.models", "codec.models");
-        may("verticles.swarm", "verticles.coordinator.nodes", "verticles.coordinator.placement");
+        may("verticles.machine", "verticles.models", "codec.models");
+        may("verticles.machine", "verticles.coordinator.nodes", "verticles.coordinator.placement");
         may("verticles.models", "verticles.power", "bridge.convert", "bridge.generate");
         may("verticles.hub", "verticles.identity");
         may("codec.audit", "codec.base", "codec.member", "codec.wire");
@@ -332,7 +332,7 @@ class HouseTest {
         may("bridge.gpu", "bridge.model", "bridge.model.arch", "codec.base");
         may("verticles.cli.swarm", "bridge.gpu", "verticles.api.page");
         may("bridge.cpu", "bridge.library");
-        may("verticles.swarm", "codec.pipeline");
+        may("verticles.machine", "codec.pipeline");
         List.of("verticles.hub", "verticles.cli.machine", "bench.serving").forEach(user -> may(user, "codec.draft"));
         may("verticles.web", "verticles.disk");
         may("verticles.cli.machine", "verticles.web");
@@ -443,7 +443,7 @@ class HouseTest {
         may("verticles.api.entrance", "verticles.driver");
         may("verticles.order", "codec.base", "codec.wire", "verticles.peer");
         for (String user : List.of(
-                "bus", "membership", "forecast", "api.entrance", "api.page", "swarm", "cli.machine", "cli.swarm")) {
+                "bus", "membership", "forecast", "api.entrance", "api.page", "machine", "cli.machine", "cli.swarm")) {
             may("verticles." + user, "verticles.order");
         }
         may("verticles.disk", "codec.base");
@@ -599,7 +599,7 @@ class HouseTest {
         may("verticles.link", "codec.metainfo");
         may("verticles.cli", "codec.swarm");
         may("verticles.launcher", "codec.metainfo");
-        may("verticles.swarm", "verticles.link", "verticles.driver", "verticles.store", "codec.metainfo");
+        may("verticles.machine", "verticles.link", "verticles.driver", "verticles.store", "codec.metainfo");
         may("verticles.demo", "codec.gguf", "codec.expert", "bridge.model");
         may("verticles.shardloader", "verticles.hub");
         may("bridge.vision", "bridge.kernel", "bridge.kernel.host", "bridge.model", "bridge.model.text");
@@ -699,13 +699,13 @@ class HouseTest {
         may("verticles.bus", "verticles.peer");
         may("verticles.api", "codec.command");
         may(
-                "verticles.swarm",
+                "verticles.machine",
                 "verticles.launcher",
                 "verticles.membership",
                 "verticles.api.routing",
                 "verticles.client");
         may(
-                "verticles.swarm",
+                "verticles.machine",
                 "verticles.bus",
                 "verticles.config",
                 "verticles.identity",
@@ -713,22 +713,22 @@ class HouseTest {
                 "verticles.quic");
         may("verticles.cli.swarm", "verticles.lan");
         may("verticles.launcher", "verticles.tracker", "verticles.client");
-        may("verticles.swarm", "codec.metainfo");
+        may("verticles.machine", "codec.metainfo");
         may(
-                "verticles.swarm",
+                "verticles.machine",
                 "verticles.lan",
                 "bridge.vision",
                 "codec.base",
                 "codec.command",
                 "codec.member",
                 "codec.wire");
-        may("verticles.cli.swarm", "verticles.membership", "verticles.swarm", "codec.command", "codec.member");
+        may("verticles.cli.swarm", "verticles.membership", "verticles.machine", "codec.command", "codec.member");
         may("verticles.cli.common", "codec.member");
         may("verticles.service", "verticles.config", "verticles.disk");
         may("verticles.cli.swarm", "verticles.service");
         may("verticles.service", "codec.base", "bridge.library");
         may("verticles.cli", "verticles.service");
-        may("verticles.swarm", "verticles.disk");
+        may("verticles.machine", "verticles.disk");
         may(
                 "verticles.client",
                 "verticles.identity",
@@ -776,12 +776,12 @@ class HouseTest {
         may("verticles.cli.common", "codec.base");
         may("verticles.cli.files", "verticles.cli.common", "verticles.power");
         may("verticles.cli.model", "verticles.cli.common", "verticles.cli.files");
-        may("verticles.cli.machine", "verticles.config", "verticles.membership", "verticles.swarm", "codec.member");
+        may("verticles.cli.machine", "verticles.config", "verticles.membership", "verticles.machine", "codec.member");
         may("verticles.cli.machine", "verticles.cli.common", "codec.base");
         may("verticles.cli.machine", "verticles.hub", "codec.expert", "codec.gguf", "codec.pipeline");
         may("verticles.cli.machine", "bridge.generate", "bridge.model", "bridge.model.arch");
         may("verticles.cli.machine", "verticles.inferencestage");
-        may("verticles.swarm", "codec.gguf");
+        may("verticles.machine", "codec.gguf");
         may("verticles.inferencestage", "bridge.make");
         List.of("api", "api.routing", "coordinator.model").forEach(user -> may("verticles." + user, "verticles.hub"));
         may("verticles.cli.model", "verticles.api.ollama");

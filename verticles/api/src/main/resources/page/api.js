@@ -1,6 +1,6 @@
 import { sentence } from "./format.js";
 import { key, proof, refusal, refuse } from "./key.js";
-import { absences, base, check, heard, isHome, line, pause, unlessAborted, watching } from "./way.js";
+import { absences, base, check, heard, isHome, line, pause, unlessAborted, watching } from "./machine-choice.js";
 
 const LOOK_UP_MILLIS = 30_000;
 /** A stream that waits says so every 10 s. */

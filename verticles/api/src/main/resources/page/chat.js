@@ -5,9 +5,9 @@ import * as conversations from "./conversations.js";
 import { button, byId, copyButton, element, update } from "./dom.js";
 import { sentence, waited } from "./format.js";
 import { showGauge, tooLong } from "./gauge.js";
+import { isLost, others } from "./machine-choice.js";
 import { markdown } from "./markdown.js";
 import { awaited, sees, write } from "./reply.js";
-import { isLost, others } from "./way.js";
 
 /**
  * @import { Conversation, Message } from "./conversations.js"

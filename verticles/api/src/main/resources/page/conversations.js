@@ -1,7 +1,7 @@
 // The conversations of this browser. They lie in IndexedDB, one record each, and every tab has a copy in memory.
 // Earlier versions kept them in localStorage. That still takes what IndexedDB cannot, or cannot in time.
 
-import * as shelf from "./shelf.js";
+import * as database from "./conversation-store.js";
 import { load, namesFrom, save } from "./storage.js";
 
 /**
@@ -43,9 +43,9 @@ async function loadAll() {
     if (!conversation) continue;
     learn(conversation);
     // The old copy goes only once the new one is safe, and only if no tab has written it since.
-    await shelf.write(conversation).then(() => load(id) === text && save(id, null), console.warn);
+    await database.write(conversation).then(() => load(id) === text && save(id, null), console.warn);
   }
-  for (const each of await shelf.read().catch(() => [])) learn(each);
+  for (const each of await database.read().catch(() => [])) learn(each);
 }
 
 /**
@@ -71,7 +71,7 @@ export const onChange = (listener) => listeners.push(listener);
 
 /** @param {string} id */
 async function reread(id) {
-  const found = [parsed(load(id)) ?? [], await shelf.read(id).catch(() => [])].flat();
+  const found = [parsed(load(id)) ?? [], await database.read(id).catch(() => [])].flat();
   if (!found.length && !unwritten.has(id)) known.delete(id);
   for (const each of found) learn(each);
   for (const listener of listeners) listener(id);
@@ -113,7 +113,7 @@ export async function keep(
   if (isLeaving) spill(copy);
   if (!hasAskedToPersist) navigator.storage?.persist?.().catch(console.warn); // Plain HTTP has no such request.
   hasAskedToPersist = true;
-  const isKept = await shelf.write(copy).then(
+  const isKept = await database.write(copy).then(
     () => true,
     () => spill(copy),
   );
@@ -126,7 +126,7 @@ export async function keep(
 export async function remove(id) {
   unwritten.delete(id);
   save(id, null);
-  await shelf.erase(id).catch(console.warn);
+  await database.erase(id).catch(console.warn);
   known.delete(id);
   tabs.postMessage(id);
 }

@@ -1,7 +1,7 @@
 // Follows /v1/shoal/events, whose fields docs/operate/PAGE-ROUTES.md explains.
 
 import { events, Refusal } from "./api.js";
-import { check, isLost, wayNews } from "./way.js";
+import { check, isLost, wayNews } from "./machine-choice.js";
 
 /**
  * @typedef {[first: number, last: number]} Layers

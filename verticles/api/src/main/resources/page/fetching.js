@@ -1,15 +1,15 @@
 // Brings the model that this device keeps, and then hands it on to other tabs while the page is open.
 
 import { ask, credentials, insist, Refusal, reasonOf } from "./api.js";
-import { amendCopy, copy, copyNews, inTurn, keptHash, noteLoss, onWanted, withPieces } from "./copy.js";
 import { iceOptions } from "./ice.js";
+import { amendCopy, copy, copyNews, inTurn, keptHash, noteLoss, onWanted, withPieces } from "./kept-model.js";
 import { meetTabs } from "./lobby.js";
+import { base, line, pause } from "./machine-choice.js";
 import { keepShell } from "./shell.js";
-import { base, line, pause } from "./way.js";
 import { FILES, loadModel } from "./wllama.js";
 
 /**
- * @import { Copy } from "./copy.js"
+ * @import { Copy } from "./kept-model.js"
  * @import { Options, P2PSwarm, Stats } from "./peer/index.js"
  *
  * @typedef {import("./ice.js").Ice & {magnet: string, tabs: boolean}} Invitation

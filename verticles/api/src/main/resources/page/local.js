@@ -1,6 +1,6 @@
 // Answers with the kept model, while no machine can be reached.
 
-import { copy, copyNews, inTurn, keptModel, noteLoss, wantPieces, withPieces } from "./copy.js";
+import { copy, copyNews, inTurn, keptModel, noteLoss, wantPieces, withPieces } from "./kept-model.js";
 import { useShell } from "./shell.js";
 import { loadModel } from "./wllama.js";
 
@@ -24,7 +24,7 @@ function unload() {
 copyNews.addEventListener("change", () => keptModel() || unload());
 
 async function load() {
-  const { model, magnet = "" } = /** @type {import("./copy.js").Copy} */ (copy);
+  const { model, magnet = "" } = /** @type {import("./kept-model.js").Copy} */ (copy);
   await useShell();
   wantPieces();
   return inTurn(AbortSignal.timeout(TURN_MILLIS), () =>

@@ -3,13 +3,14 @@
 import { announceTo } from "./announce.js";
 import { Chat } from "./chat.js";
 import * as conversations from "./conversations.js";
-import { copy, copyNews, keptModel } from "./copy.js";
 import { button, byId, element, update } from "./dom.js";
 import { follow } from "./feed.js";
 import { keepEngine } from "./fetching.js";
 import { sentence } from "./format.js";
-import { followKeeping, showKeeping } from "./keep.js";
+import { copy, copyNews, keptModel } from "./kept-model.js";
+import { followKeeping, showKeeping } from "./kept-model-menu.js";
 import { Library } from "./library.js";
+import { isAlone, others } from "./machine-choice.js";
 import { followMembers } from "./members.js";
 import { Menu } from "./menu.js";
 import { chosenModel, followModels, NOT_LOADED, store } from "./models.js";
@@ -20,7 +21,6 @@ import { keepShell } from "./shell.js";
 import { load, save } from "./storage.js";
 import { showNoPipeline, showSwarm } from "./swarm.js";
 import { offerModel } from "./tab.js";
-import { isAlone, others } from "./way.js";
 
 const UNREACHABLE = {
   message: "Shoal does not answer",

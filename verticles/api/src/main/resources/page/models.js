@@ -1,13 +1,13 @@
 // The swarm's models, and the picker that chooses one.
 
 import { lookUp, reasonOf, repeat } from "./api.js";
-import { copyNews, keptModel } from "./copy.js";
 import { byId, element, update } from "./dom.js";
+import { copyNews, keptModel } from "./kept-model.js";
 import { refusal } from "./key.js";
+import { isAlone, wayNews } from "./machine-choice.js";
 import { me } from "./person.js";
 import { chats } from "./reply.js";
 import { load, save } from "./storage.js";
-import { isAlone, wayNews } from "./way.js";
 
 /**
  * @typedef {{size: number, quantization: string, digest: string}} Meta

@@ -5,8 +5,8 @@ import { deviceName, isHomeScreenApp } from "./device.js";
 import { byId, copyButton } from "./dom.js";
 import { dotted, sentence } from "./format.js";
 import { isPersonal, key, keyNews, refusal, refuse, takeFromAddress, useKey } from "./key.js";
+import { check, pause, remember } from "./machine-choice.js";
 import { save } from "./storage.js";
-import { check, pause, remember } from "./way.js";
 
 /** @typedef {{name: ?string, may_manage: boolean, daily_tokens: number, tokens_today: number}} Me */
 

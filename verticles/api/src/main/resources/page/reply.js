@@ -2,13 +2,13 @@
 
 import { events, insist, Refusal } from "./api.js";
 import { fullText } from "./conversations.js";
-import { copy, keptModel } from "./copy.js";
 import { counted, dotted, percent, rounded, sentence } from "./format.js";
 import { namesOf, SHORTEN } from "./gauge.js";
+import { copy, keptModel } from "./kept-model.js";
 import { DeviceTrouble, generateHere } from "./local.js";
+import { base, isAlone, wayNews } from "./machine-choice.js";
 import { keyProblem } from "./person.js";
 import { generateByPeers } from "./tab.js";
-import { base, isAlone, wayNews } from "./way.js";
 
 /**
  * @import { Message } from "./conversations.js"

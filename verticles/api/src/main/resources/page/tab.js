@@ -1,10 +1,10 @@
 // This tab as a peer of the model's swarm. The module shoal-peer is loaded when the user joins.
 
 import { ask } from "./api.js";
-import { keptHash } from "./copy.js";
 import { byId, element, showActions, update } from "./dom.js";
 import { bytes } from "./format.js";
 import { iceOptions } from "./ice.js";
+import { keptHash } from "./kept-model.js";
 import { load, save } from "./storage.js";
 import { TabView } from "./tabview.js";
 

@@ -36,7 +36,6 @@ import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
-import shoal.verticles.picture.PictureVerticle;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.power.AwakeVerticle;
@@ -51,6 +50,7 @@ import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.scrub.ScrubVerticle;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.ShardStore;
+import shoal.verticles.swarmstate.SwarmStateVerticle;
 import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.trace.Tracer;
 import shoal.verticles.wake.WakeVerticle;
@@ -127,7 +127,7 @@ record RoleVerticles(
             inUse = courtesy::isInUse;
         }
         if (parts.isMachine() || role == Role.COORDINATOR) {
-            all.add(new PictureVerticle(quic, bus, profile, stages == null ? 0 : stages.memoryBytes()));
+            all.add(new SwarmStateVerticle(quic, bus, profile, stages == null ? 0 : stages.memoryBytes()));
         }
         all.add(new CommandVerticle(quic, bus, profile, role, files, machine(inUse), software));
         if (role == Role.COORDINATOR || stages != null) {

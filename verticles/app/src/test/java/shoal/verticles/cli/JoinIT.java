@@ -22,8 +22,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.machine.Orders;
 import shoal.verticles.order.Order;
-import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
 
 /** A swarm's life through {@code up} and {@code join}, each machine a process in a folder of its own. */

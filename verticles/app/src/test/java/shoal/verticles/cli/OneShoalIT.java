@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.machine.Orders;
 import tools.jackson.databind.json.JsonMapper;
 
 /** People type commands in whichever folder they are, with the names that Shoal has shown them. */

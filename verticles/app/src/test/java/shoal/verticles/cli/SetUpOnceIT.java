@@ -23,7 +23,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.member.InvitationCode;
 import shoal.verticles.lan.HomeRouter;
 import shoal.verticles.lan.Namespaces;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.machine.Orders;
 import tools.jackson.databind.JsonNode;
 
 /** Machines that run in the background with the settings that they were given once. No command is told where they are. */

@@ -11,10 +11,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.config.DefaultStore;
+import shoal.verticles.machine.Orders;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
-import shoal.verticles.swarm.Orders;
 
 /**
  * The store of this machine's swarm. {@code --store} and SHOAL_STORE may name that folder, or the one that has it as {@code up} or {@code join}.

@@ -9,8 +9,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.machine.Variables;
 import shoal.verticles.order.Order;
-import shoal.verticles.swarm.Variables;
 import shoal.verticles.web.Tokens;
 
 /** A pull runs in the machine, which has the variables of its own start. This brings it the shell's token, and tells what else differs. */

@@ -8,8 +8,8 @@ import picocli.CommandLine.Mixin;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.machine.Orders;
 import shoal.verticles.service.Restarts;
-import shoal.verticles.swarm.Orders;
 
 /** Ends the machine, as Ctrl-C in its terminal would. */
 @Command(

@@ -26,16 +26,16 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.lan.NearbySwarms;
+import shoal.verticles.machine.HomeNetwork;
+import shoal.verticles.machine.MachineSettings;
+import shoal.verticles.machine.MemberMachine;
+import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.Redemption;
+import shoal.verticles.machine.RoleStores;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.order.Reply;
 import shoal.verticles.store.ModelSplitter;
-import shoal.verticles.swarm.HomeNetwork;
-import shoal.verticles.swarm.MachineSettings;
-import shoal.verticles.swarm.MemberMachine;
-import shoal.verticles.swarm.Orders;
-import shoal.verticles.swarm.Redemption;
-import shoal.verticles.swarm.RoleStores;
 
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
 @Command(

@@ -10,10 +10,10 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.machine.SwarmView;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
-import shoal.verticles.swarm.SwarmView;
 import tools.jackson.databind.JsonNode;
 
 /** Lists the roster. */

@@ -13,10 +13,10 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.machine.SavedSettings;
+import shoal.verticles.machine.SettingScope;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.service.UserService;
-import shoal.verticles.swarm.SavedSettings;
-import shoal.verticles.swarm.SettingScope;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
 record OwnSwarm(MachineStore machine) {

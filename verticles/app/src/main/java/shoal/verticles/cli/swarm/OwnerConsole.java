@@ -22,13 +22,13 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.machine.ArrivingFile;
+import shoal.verticles.machine.OwnerMachine;
+import shoal.verticles.machine.SwarmView;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.Reach;
-import shoal.verticles.swarm.ArrivingFile;
-import shoal.verticles.swarm.OwnerMachine;
-import shoal.verticles.swarm.SwarmView;
 import tools.jackson.databind.JsonNode;
 
 /** Tells the owner where the models run, how others join, and which members come and go. It prints from a thread of its own. */

@@ -18,10 +18,10 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.machine.PeopleDesk;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
-import shoal.verticles.swarm.PeopleDesk;
 
 /** Lists, adds, changes and removes the people whom the swarm serves. */
 @Command(

@@ -17,9 +17,9 @@ import picocli.CommandLine.Command;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.machine.Orders;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
-import shoal.verticles.swarm.Orders;
 
 /**
  * Runs {@code up} and {@code join} on loopback for a few answers, as the training run for a machine's AOT cache. The JVM loads all classes

@@ -8,9 +8,9 @@ import picocli.CommandLine.Mixin;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import shoal.verticles.swarm.MachineSettings;
-import shoal.verticles.swarm.SavedSettings;
-import shoal.verticles.swarm.Variables;
+import shoal.verticles.machine.MachineSettings;
+import shoal.verticles.machine.SavedSettings;
+import shoal.verticles.machine.Variables;
 
 /** Starts a machine in the background again, with the options of its last start. */
 @Command(

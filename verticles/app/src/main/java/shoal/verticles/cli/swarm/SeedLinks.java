@@ -24,9 +24,9 @@ import shoal.codec.gguf.SplitSet;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
+import shoal.verticles.machine.ArrivingFile;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.store.GgufListing;
-import shoal.verticles.swarm.ArrivingFile;
 
 /**
  * A seed directory that holds links to some models and nothing else, so that their neighbours on disk are neither hashed nor offered.

@@ -15,8 +15,8 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.machine.Variables;
 import shoal.verticles.service.UserService;
-import shoal.verticles.swarm.Variables;
 
 /** Has the operating system start this machine's swarm by itself. */
 @Command(

@@ -10,10 +10,10 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.machine.Orders;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
-import shoal.verticles.swarm.Orders;
 
 /** Shows what the swarm does now. */
 @Command(

@@ -12,15 +12,15 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.machine.RoleStores;
+import shoal.verticles.machine.SavedSettings;
+import shoal.verticles.machine.SettingScope;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.UserService;
-import shoal.verticles.swarm.RoleStores;
-import shoal.verticles.swarm.SavedSettings;
-import shoal.verticles.swarm.SettingScope;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Makes a member the owner of a new swarm, which has the name, the settings and the models of its old one. */

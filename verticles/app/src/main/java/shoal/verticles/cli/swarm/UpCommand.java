@@ -31,14 +31,14 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.TemplateFile;
+import shoal.verticles.machine.MachineSettings;
+import shoal.verticles.machine.OwnerMachine;
+import shoal.verticles.machine.RoleStores;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
-import shoal.verticles.swarm.MachineSettings;
-import shoal.verticles.swarm.OwnerMachine;
-import shoal.verticles.swarm.RoleStores;
 import tools.jackson.databind.JsonNode;
 
 /** Starts a swarm from models: this machine seeds them, computes, and coordinates. */

@@ -24,9 +24,9 @@ import shoal.verticles.cli.files.ModelArrival;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.machine.ArrivingFile;
+import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.membership.ModelBook;
-import shoal.verticles.swarm.ArrivingFile;
-import shoal.verticles.swarm.MachineSettings;
 
 /** Finds the models of one {@code shoal up}. Of a link's model it fetches only the header, into the machine's store. */
 final class UpModels {

@@ -26,7 +26,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.identity.ClusterSecret;
-import shoal.verticles.swarm.Orders;
+import shoal.verticles.machine.Orders;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 

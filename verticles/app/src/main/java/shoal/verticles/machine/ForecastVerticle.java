@@ -1,0 +1,129 @@
+package shoal.verticles.machine;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.pipeline.MixturePlanner;
+import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.residency.ResidencyEffect;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ModelFinder;
+import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.placement.Placer;
+import shoal.verticles.launcher.Coordination;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.Peers;
+
+/** Answers {@link Addresses#FORECAST} by planning as the model's coordinator will, without starting one. One event loop. */
+final class ForecastVerticle extends VerticleBase {
+    /** A machine that takes longer is planned without. */
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+
+    private final Peers peers;
+    private final CommandBus bus;
+    private final SwarmBook book;
+    private final LoadingVerticle.Coordinations coordinations;
+    private final Commands commands;
+
+    ForecastVerticle(Peers peers, CommandBus bus, SwarmBook book, LoadingVerticle.Coordinations coordinations) {
+        this.peers = peers;
+        this.bus = bus;
+        this.book = book;
+        this.coordinations = coordinations;
+        commands = new Commands(bus, peers.nodeId());
+    }
+
+    @Override
+    public Future<?> start() {
+        bus.answerLocally(Addresses.FORECAST, this::forecast);
+        return Future.succeededFuture();
+    }
+
+    private Future<Map<NodeId, List<LayerRange>>> forecast(Hash256 root) {
+        // A model that is kept loaded has its layers from its coordinator.
+        SwarmModel listed = book.models().all().stream()
+                .filter(model -> !model.kept()
+                        && model.weights() instanceof Frame.FileEntry file
+                        && file.piecesRoot().equals(root))
+                .findFirst()
+                .orElse(null);
+        if (listed == null) {
+            return Future.succeededFuture(Map.of());
+        }
+        Future<List<Result.Capabilities>> nodes = nodes();
+        var task = new ResidencyEffect.Start(0, listed.servedFile(), true, false, List.of());
+        return vertx.executeBlocking(() -> coordinations.of(listed, task), false)
+                .compose(wish -> new ModelFinder(vertx, peers, bus, wish.profile(), wish.preset(), wish.origin())
+                        .find()
+                        .compose(model -> nodes.compose(all -> place(wish, model, all))));
+    }
+
+    /** Those that have answered. */
+    private Future<List<Result.Capabilities>> nodes() {
+        List<Future<Result.Capabilities>> asked = book.roster().members().stream()
+                .filter(member -> member.right().includes(Right.COMPUTE))
+                .map(member -> commands.ask(
+                        member.id(), new Command.GetCapabilities(), Result.Capabilities.class, ASK_TIMEOUT))
+                .toList();
+        return Future.join(asked)
+                .transform(_ -> Future.succeededFuture(asked.stream()
+                        .filter(Future::succeeded)
+                        .map(Future::result)
+                        .toList()));
+    }
+
+    private Future<Map<NodeId, List<LayerRange>>> place(Coordination wish, Model model, List<Result.Capabilities> all) {
+        Hash256 root = model.manifest().modelRoot();
+        if (all.stream()
+                .flatMap(node -> node.loaded().stream())
+                .anyMatch(has -> has.piecesRoot().equals(root))) {
+            return Future.succeededFuture(Map.of());
+        }
+        List<Result.Capabilities> able =
+                all.stream().filter(node -> model.needs().unfit(node).isEmpty()).toList();
+        var placer = new Placer(vertx, peers, bus, commands, wish.profile(), () -> 0);
+        int sequences = Objects.requireNonNullElse(wish.profile().coordinator().placedForOrNull(), 1);
+        return placer.plan(model, able, sequences, false, false)
+                // Other models make room when it is asked for.
+                .recover(failure -> failure instanceof PlacementPlanner.NoPlacementException
+                        ? placer.plan(
+                                model,
+                                able.stream().map(Result.Capabilities::emptied).toList(),
+                                sequences,
+                                false,
+                                false)
+                        : Future.failedFuture(failure))
+                .map(ForecastVerticle::stages)
+                .recover(failure -> failure instanceof PlacementPlanner.NoPlacementException
+                        ? Future.succeededFuture(Map.of())
+                        : Future.failedFuture(failure));
+    }
+
+    /** Experts that are paged are fetched as they are used. */
+    private static Map<NodeId, List<LayerRange>> stages(Placer.Planned planned) {
+        var stages = new HashMap<NodeId, List<LayerRange>>();
+        boolean byLayers =
+                planned.mixture() == null || planned.mixture().chosen().kind() == MixturePlanner.Kind.LAYERS;
+        List<LayerRange> cut = byLayers ? planned.model().shardRanges() : List.of();
+        for (int stage = 0; stage < cut.size(); stage++) {
+            stages.computeIfAbsent(planned.computing().get(stage), _ -> new ArrayList<>())
+                    .add(cut.get(stage));
+        }
+        return stages;
+    }
+}

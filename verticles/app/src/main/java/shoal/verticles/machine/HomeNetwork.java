@@ -1,0 +1,76 @@
+package shoal.verticles.machine;
+
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Frame;
+import shoal.verticles.config.Profile;
+import shoal.verticles.lan.LocalNetworkPermission;
+import shoal.verticles.lan.NearbySwarms;
+import shoal.verticles.launcher.OwnAddresses;
+
+/** What a machine finds in its home network. */
+public final class HomeNetwork {
+    private static final Duration SEARCH = Duration.ofSeconds(3);
+
+    private HomeNetwork() {}
+
+    /** This machine's IPv4 address in its local network; null if it listens on loopback or IPv6 alone. */
+    private static @Nullable InetAddress own(MachineSettings settings) throws IOException {
+        InetAddress own = InetAddress.getByName(new OwnAddresses(settings.profile()).local());
+        return own instanceof Inet4Address && !own.isLoopbackAddress() ? own : null;
+    }
+
+    /**
+     * Waits until the machine has the address that it is told to listen on, since a service may start before it has. One that listens on
+     * all starts at once, and its {@link AddressWatch} finds the network when that comes.
+     */
+    public static void await(MachineSettings settings, Duration timeout) throws IOException, InterruptedException {
+        long until = System.nanoTime() + timeout.toNanos();
+        for (boolean isFirst = true; !isUp(settings.profile()) && System.nanoTime() - until < 0; isFirst = false) {
+            if (isFirst) {
+                System.out.println("waiting for the network");
+            }
+            Thread.sleep(Duration.ofMillis(500));
+        }
+    }
+
+    private static boolean isUp(Profile profile) throws IOException {
+        InetAddress wanted = InetAddress.getByName(profile.quic().host());
+        return wanted.isAnyLocalAddress()
+                || wanted.isLoopbackAddress()
+                || NetworkInterface.getByInetAddress(wanted) != null;
+    }
+
+    /** Without the permission, other machines would only seem to be off. */
+    public static void tellIfBarred(MachineSettings settings) throws IOException {
+        if (LocalNetworkPermission.isNeeded() && own(settings) != null && LocalNetworkPermission.isRefused()) {
+            System.out.println(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY);
+        }
+    }
+
+    /** Listens for a few seconds. */
+    public static List<NearbySwarms.Found> nearby(MachineSettings settings) throws IOException {
+        InetAddress own = own(settings);
+        return own == null ? List.of() : NearbySwarms.find(own, SEARCH);
+    }
+
+    /** Where the local network has this owner's swarm now, which may not be where a code or a roster says. */
+    static List<Endpoint> find(MachineSettings settings, ByteBuffer ownerPrefix) {
+        try {
+            InetAddress own = own(settings);
+            return own == null
+                    ? List.of()
+                    : NearbySwarms.find(own, Frame.copy(ownerPrefix), SEARCH).map(NearbySwarms.Found::address).stream()
+                            .toList();
+        } catch (IOException noMulticast) {
+            return List.of();
+        }
+    }
+}

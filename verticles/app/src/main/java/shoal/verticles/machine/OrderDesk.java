@@ -1,0 +1,200 @@
+package shoal.verticles.machine;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.InvitationCode;
+import shoal.codec.member.Member;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.wire.Right;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.identity.LocalProof;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
+import tools.jackson.databind.JsonNode;
+
+/** Carries out the orders of this machine's user. */
+final class OrderDesk extends VerticleBase {
+    private static final Duration OWNER_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final Duration HEADER_TIMEOUT = Duration.ofSeconds(20);
+
+    /** The process ends with the membership, so the answer gets a head start. */
+    private static final Duration LAST_ANSWER = Duration.ofMillis(300);
+
+    private final RoleProcess.Running node;
+    private final SwarmBook book;
+    private final SwarmView view;
+    private final Departure departure;
+    private final CompletionStage<?> started;
+
+    /** @param started completes once the console has said how the start went */
+    OrderDesk(
+            RoleProcess.Running node, SwarmBook book, SwarmView view, Departure departure, CompletionStage<?> started) {
+        this.started = started;
+        this.node = node;
+        this.book = book;
+        this.view = view;
+        this.departure = departure;
+    }
+
+    @Override
+    public Future<?> start() {
+        new CapacitySurvey(node, book).answerMembers();
+        node.bus().answerLocally(Addresses.ORDER, this::carryOut);
+        return Future.succeededFuture();
+    }
+
+    private Future<? extends Reply> carryOut(Order<?> order) {
+        var people = new PeopleDesk(node.bus(), book.people());
+        var administrator = new Administrator(book);
+        return switch (order) {
+            case Order.Status() -> view.status();
+            case Order.Members() -> view.members().map(roster -> new Reply.Members(roster, book.isAdministrator()));
+            case Order.Page() -> Future.succeededFuture(page());
+            case Order.Started() -> Future.fromCompletionStage(started, context).map(new Reply.Done());
+            case Order.Capacities(List<String> types) -> new CapacitySurvey(node, book).all(types);
+            case Order.Header(String model) -> header(model).map(Reply.Header::new);
+            case Order.Invite invite -> vertx.executeBlocking(() -> invite(invite));
+            case Order.Withdraw(List<String> tickets) ->
+                vertx.executeBlocking(() -> {
+                    administrator.withdraw(tickets.stream().map(Hash256::parse).collect(Collectors.toSet()));
+                    return new Reply.Done();
+                });
+            case Order.Remove(String member) -> named(() -> administrator.remove(member));
+            case Order.Appoint(String member) -> named(() -> administrator.appoint(member));
+            case Order.Dismiss(String member) -> named(() -> administrator.dismiss(member));
+            case Order.Leave() -> leave().map(Reply.Left::new);
+            case Order.People() -> Future.succeededFuture(PeopleDesk.list(book.people()));
+            case Order.AddPerson add ->
+                view.page() == null && book.isAdministrator()
+                        ? Future.failedFuture(
+                                "this machine serves no page. Add people at another administrator, or: shoal config set api.enabled true")
+                        : people.add(vertx, add);
+            case Order.SetPerson set -> vertx.executeBlocking(() -> people.set(set));
+            case Order.RemovePerson remove -> vertx.executeBlocking(() -> people.remove(remove));
+            case Order.Configure(String key, JsonNode value) ->
+                vertx.executeBlocking(() -> {
+                    administrator.configure(key, value.toString());
+                    return new Reply.Done();
+                });
+            case Order.Setting(String key, JsonNode value) ->
+                vertx.executeBlocking(() -> new Reply.Setting(apply(key, value)));
+            case Order.Variables() ->
+                Future.succeededFuture(new Reply.Variables(Variables.ofProcess().ofDownloads()));
+        };
+    }
+
+    private Future<Reply.Named> named(Callable<Member> act) {
+        return vertx.executeBlocking(act).map(member -> new Reply.Named(member.name()));
+    }
+
+    /** Returns false for a setting that only a new start can apply. */
+    private boolean apply(String key, JsonNode value) throws IOException {
+        if (key.equals("store.quotaBytes")) {
+            node.store().limit(value.asLong());
+            if (value.asLong() == 0) {
+                node.store().keepReserve();
+            }
+        } else if (key.equals("api.keepAliveSeconds")) {
+            node.bus().tell(Addresses.KEEP_ALIVE, value.asInt());
+        } else if (SettingScope.of(key) == SettingScope.SWARM
+                && book.isOwner()
+                && !book.roster().charter().isPrivate()) {
+            new Administrator(book)
+                    .amend(charter -> charter.withSetting(key, value.toString())); // The models load anew.
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    /** Where a file with the model's header lies; empty if no machine has sent it in time. */
+    private Future<String> header(String model) {
+        if (!(book.models().list().find(model).map(ModelEntry::files).orElse(null) instanceof ModelFiles files)) {
+            return Future.succeededFuture("");
+        }
+        var wish = new Local.FetchFile(
+                files.root(),
+                files.weights().name(),
+                List.of(),
+                new Local.Part.Header(),
+                files.weights().size(),
+                null);
+        return node.bus()
+                .ask(Addresses.FETCH, wish)
+                .map(fetched -> fetched.path().toAbsolutePath().toString())
+                .timeout(HEADER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .otherwise("");
+    }
+
+    private Reply.Page page() {
+        String file = node.profile().api().keyFile();
+        return new Reply.Page(
+                view.page(),
+                view.page() instanceof String page ? LocalProof.ownPage(page) : null,
+                file == null ? null : Path.of(file).toAbsolutePath().toString());
+    }
+
+    private Reply.Invitation invite(Order.Invite order) throws IOException {
+        Right right = order.right();
+        boolean mayCoordinate = !Boolean.FALSE.equals(order.mayCoordinate()) && right.includes(Right.COMPUTE);
+        InvitationCode code = new Administrator(book)
+                .invite(
+                        right,
+                        Duration.ofSeconds(order.seconds()),
+                        order.uses(),
+                        mayCoordinate,
+                        node.peers().advertised());
+        return new Reply.Invitation(
+                code.text(), Hash256.sha256(code.ticket().duplicate()).toShortHex(), mayCoordinate);
+    }
+
+    /** Others take the layers over first, so that no answer waits. Completes with whether an administrator has heard of it. */
+    private Future<Boolean> leave() {
+        if (book.isOwner()) {
+            return Future.failedFuture("the owner cannot leave its swarm.");
+        }
+        departure.begin();
+        return node.bus()
+                .ask(Addresses.LEAVE, new Local.Leave())
+                .transform(_ -> tellLeaving())
+                .map(true)
+                .otherwise(false)
+                .onComplete(_ -> vertx.setTimer(
+                        LAST_ANSWER.toMillis(),
+                        _ -> vertx.executeBlocking(() -> {
+                                    book.end();
+                                    return null;
+                                })
+                                .onComplete(_ -> departure.answered())));
+    }
+
+    private Future<?> tellLeaving() {
+        Future<Reply.Done> told = Future.failedFuture("no administrator answers");
+        for (NodeId id : book.administrators()) {
+            told = id.equals(book.machine())
+                    ? told
+                    : told.recover(_ -> node.peers()
+                            .connect(id)
+                            .compose(peer -> new MemberOrder.Leave().sendTo(peer, OWNER_TIMEOUT))
+                            .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
+        }
+        return told;
+    }
+}

@@ -1,0 +1,156 @@
+package shoal.verticles.machine;
+
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Member;
+import shoal.codec.member.Roster;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.residency.SwarmPicture;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.client.CoordinatorPages;
+import shoal.verticles.config.Profile;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.Reply;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** What one machine can tell about its swarm, for {@code shoal status}. */
+public final class SwarmView {
+    private final Peers peers;
+    private final SwarmBook book;
+    private final String software;
+    private final Context loop;
+    private final CommandBus bus;
+    private final @Nullable String page;
+    private final Profile.Api api;
+
+    SwarmView(RoleProcess.Running node, SwarmBook book, @Nullable String page, String software) {
+        this.software = software;
+        this.book = book;
+        this.page = page;
+        api = node.profile().api();
+        peers = node.peers();
+        bus = node.bus();
+        loop = peers.vertx().getOrCreateContext();
+    }
+
+    /** Null on a machine that may not ask. */
+    @Nullable String page() {
+        return page;
+    }
+
+    /** Where the page is served. Any thread may call it. */
+    public Future<Reply.Pages> pages() {
+        return page == null
+                ? Future.succeededFuture(new Reply.Pages(null, null, null, null))
+                : onLoop(() -> bus.ask(Addresses.ENTRANCE, false)).map(entrance -> {
+                    boolean isOpen = entrance.whyLocal() == null;
+                    boolean isShut = !isOpen && book.people().isOpen();
+                    return new Reply.Pages(
+                            api.isLoopback() ? page : entrance.plain(),
+                            isOpen ? entrance.plain() : null,
+                            entrance.secure(),
+                            entrance.trouble() == null && isShut ? entrance.whyLocal() : entrance.trouble());
+                });
+    }
+
+    /** The roster alone, which a machine knows also while nothing runs. */
+    public static Reply.Roster roster(SwarmBook book, String software) {
+        return roster(book, member -> row(book, software, member, null, null));
+    }
+
+    private static Reply.Roster roster(SwarmBook book, Function<Member, Reply.Member> row) {
+        Roster roster = book.roster();
+        return new Reply.Roster(
+                roster.charter().name(),
+                roster.charter().isPrivate(),
+                book.name(),
+                roster.members().stream().map(row).toList());
+    }
+
+    private static Reply.Member row(
+            SwarmBook book, String software, Member member, @Nullable Boolean isOn, @Nullable PeerConnection link) {
+        boolean isOwner =
+                book.administration().hasOwner() && member.equals(book.roster().owner());
+        String right =
+                member.right() == Right.COORDINATE ? "standby" : member.right().text();
+        return new Reply.Member(
+                member.name(),
+                member.id().toHex(),
+                book.administration().administrators().contains(member),
+                member.id().equals(book.machine())
+                        ? software.replaceFirst("^shoal ", "")
+                        : book.versions().of(member.id()),
+                book.toUpgrade().contains(member),
+                isOwner ? "owner" : right,
+                isOn,
+                link == null ? null : link.way().toString(),
+                link == null ? null : link.way().why());
+    }
+
+    /** Returns the roster, and which members are online. Any thread may call it. */
+    Future<Reply.Roster> members() {
+        return picture(true).compose(this::members);
+    }
+
+    private Future<Reply.Roster> members(SwarmPicture swarm) {
+        return peers.connected()
+                .map(connected -> roster(book, member -> {
+                    NodeId id = member.id();
+                    boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON;
+                    PeerConnection link = connected.stream()
+                            .filter(peer -> peer.id().equals(id) && peer.role() != Role.CLIENT)
+                            .findFirst()
+                            .orElse(null);
+                    return row(book, software, member, isOn, isOn && !id.equals(book.machine()) ? link : null);
+                }));
+    }
+
+    /** Adds what the coordinators report to the {@link #members}. Any thread may call it. */
+    Future<Reply.Status> status() {
+        return picture(true)
+                .compose(swarm -> members(swarm)
+                        .compose(roster -> models(swarm).compose(models -> {
+                            models.forEach(this::name);
+                            boolean isIdle = swarm.hasSteward() && swarm.loads().isEmpty();
+                            return pages().map(pages -> new Reply.Status(roster, isIdle, models, pages));
+                        })));
+    }
+
+    /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
+    public Future<List<JsonNode>> models(SwarmPicture swarm) {
+        List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
+        return onLoop(() -> CoordinatorPages.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorPages.USUAL_BYTES));
+    }
+
+    /** As {@link CommandBus#picture}, on any thread. */
+    public Future<SwarmPicture> picture(boolean confirmed) {
+        return onLoop(() -> bus.picture(confirmed));
+    }
+
+    /** A pulled model's file has a name that no person has typed. */
+    private void name(JsonNode told) {
+        book.models().all().stream()
+                .filter(model ->
+                        !model.kept() && model.file().equals(told.path("model").asString("")))
+                .forEach(model -> ((ObjectNode) told).put("name", model.name()));
+    }
+
+    private <T> Future<T> onLoop(Supplier<Future<T>> task) {
+        Promise<T> done = Promise.promise();
+        loop.runOnContext(_ -> task.get().onComplete(done));
+        return done.future();
+    }
+}

@@ -1,5 +1,0 @@
-/** The process behind {@code shoal up} and {@code shoal join}: which roles a machine runs, and what its user can ask of it. */
-@NullMarked
-package shoal.verticles.swarm;
-
-import org.jspecify.annotations.NullMarked;

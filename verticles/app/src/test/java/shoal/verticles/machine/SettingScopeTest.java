@@ -1,0 +1,40 @@
+package shoal.verticles.machine;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import shoal.codec.member.Charter;
+import shoal.verticles.config.ProfileReader;
+
+class SettingScopeTest {
+    @Test
+    void aMemberTakesOnlyTheSwarmsKeysThatItKnows() {
+        var signed = Map.of(
+                "audit.percent",
+                "100",
+                "coordinator.groups",
+                "\"of a later version\"",
+                "audit.later",
+                "1",
+                "api.host",
+                "\"0.0.0.0\"",
+                "audit.tokens",
+                "{");
+        var reader = new ProfileReader();
+        SettingScope.apply(
+                new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0, Map.of(), signed), reader);
+        assertEquals(new ProfileReader().set("audit.percent=100").read(), reader.read());
+    }
+
+    @Test
+    void theOwnerSignsWhatItHasSetForTheSwarm() {
+        ProfileReader owners = new ProfileReader()
+                .set("compute.threads=3")
+                .set("coordinator.spares=true")
+                .set("compute.contextLength=512");
+        assertEquals(
+                Map.of("coordinator.spares", "true", "compute.contextLength", "512"), SettingScope.forCharter(owners));
+    }
+}

@@ -1,5 +1,0 @@
-/** Keeps the picture of the swarm, by the reports of machines and by polling the coordinators that make none. */
-@NullMarked
-package shoal.verticles.picture;
-
-import org.jspecify.annotations.NullMarked;
