@@ -851,6 +851,15 @@ class HouseTest {
                 "codec.gguf");
         may("bench.race", "bridge.hash", "codec.wire", "verticles.bus", "verticles.config", "verticles.identity");
         may("bench.race", "verticles.hub", "verticles.piecefetcher", "verticles.quic", "verticles.store");
+
+        may("verticles.environment", "bridge.cpu", "bridge.library", "verticles.config", "verticles.identity");
+        for (String user : List.copyOf(ARROWS.keySet())) {
+            if (user.matches("bench.*|verticles\\.(?!config|identity|disk).*")) {
+                may(user, "verticles.environment");
+            }
+        }
+        may("verticles.cli", "bridge.cpu");
+        may("verticles.cli.common", "verticles.config");
     }
 
     private static JavaClasses house;
@@ -878,6 +887,7 @@ class HouseTest {
                                 .map(JavaClass::getName)
                                 .toList()),
                 new Rule("text does not depend on the default locale", HouseTest::defaultLocaleCalls),
+                new Rule("only the environment reaches for the process", HouseTest::globalUses),
                 alone("Bouncy Castle", under("org.bouncycastle"), "verticles.identity"),
                 alone(
                         "Netty",
@@ -1141,6 +1151,34 @@ class HouseTest {
                 .filter(call -> !call.getTarget().getFullName().contains("java.util.Locale,")
                         && !call.getTarget().getFullName().endsWith("java.util.Locale)"))
                 .map(call -> call.getDescription())
+                .sorted()
+                .toList();
+    }
+
+    /**
+     * Variables, streams, hooks, the exit, the throttle and the user's secret come from an {@code Environment}. Exempt are the entry points of
+     * processes, and the loading of native libraries, which a process has only once.
+     */
+    private static List<String> globalUses(JavaClasses classes) {
+        Pattern global = Pattern.compile(String.join(
+                "|",
+                "java\\.lang\\.System\\.(in|out|err|(getenv|console|exit|setIn|setOut|setErr)\\(.*)",
+                "java\\.lang\\.Runtime\\.(exit|halt|\\w+ShutdownHook)\\(.*",
+                "java\\.nio\\.file\\.Files\\.createTemp\\w+\\(java\\.lang\\.String.*",
+                "shoal\\..*\\.(Environment\\.ofProcess|LocalSecret\\.ofUser|ProcessEnd\\.exit|cpu\\.Throttle\\.limit)\\(.*",
+                "shoal\\..*\\.QuicEndpoint\\$Settings\\.<init>\\((?!.*LocalSecret).*"));
+        Pattern exempt = Pattern.compile(String.join(
+                "|",
+                "(bench|verticles\\.environment)\\..*",
+                "verticles\\.(cli\\.(Main|Relaunch|WindowsChild)|pdf\\.PdfMain)",
+                "bridge\\.(library|gpu|kernel\\.(cuda|opencl))\\..*|bridge\\.kernel\\.device\\.KernelCache",
+                // These have the defaults for tests and benches that make no environment.
+                "verticles\\..*\\.(LocalSecret|QuicEndpoint\\$Settings|ConsoleLog\\$StandardError)"));
+        return classes.stream()
+                .filter(each -> !exempt.matcher(room(each.getName())).matches())
+                .flatMap(each -> each.getAccessesFromSelf().stream())
+                .filter(use -> global.matcher(use.getTarget().getFullName()).matches())
+                .map(use -> use.getDescription())
                 .sorted()
                 .toList();
     }

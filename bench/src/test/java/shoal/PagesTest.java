@@ -25,6 +25,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import shoal.bench.Main;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -95,7 +96,7 @@ class PagesTest {
         collect("", JsonMapper.shared().readTree(page("config/schema.json")), keys);
         var rows = new TreeMap<String, String[]>();
         for (String line : page("docs/operate/CONFIG.md").lines().toList()) {
-            if (line.startsWith("| `") && !line.startsWith("| `--")) {
+            if (line.matches("\\| `[a-z].*")) {
                 String[] cells = line.split("\\|");
                 rows.put(cells[1].strip().replace("`", ""), cells);
             }
@@ -286,9 +287,10 @@ class PagesTest {
 
     /** Builds the product's own command line, whose root class is not public. */
     private static CommandLine commandLine() throws ReflectiveOperationException {
-        Method line = Class.forName("shoal.verticles.cli.ShoalCommand").getDeclaredMethod("line", String[].class);
+        Method line = Class.forName("shoal.verticles.cli.ShoalCommand")
+                .getDeclaredMethod("line", Environment.class, String[].class);
         line.setAccessible(true);
-        return (CommandLine) line.invoke(null, (Object) new String[0]);
+        return (CommandLine) line.invoke(null, Environment.ofProcess(), new String[0]);
     }
 
     /**

@@ -25,7 +25,7 @@ import shoal.bench.serving.HomeCommand;
 import shoal.bench.serving.LoadsCommand;
 import shoal.bench.serving.ServingCommand;
 import shoal.verticles.cli.Relaunch;
-import shoal.verticles.config.Home;
+import shoal.verticles.environment.Environment;
 
 /** Where {@code ./shoal bench} begins. A bench is one class, a {@link shoal.bench.report.BenchCommand}, in the list below. */
 @Command(
@@ -66,7 +66,7 @@ public final class Main implements Runnable {
 
     static int run(String[] args) {
         var line = new CommandLine(new Main()).setCommandName("./shoal bench");
-        line.registerConverter(Path.class, Home::path);
+        line.registerConverter(Path.class, Environment.ofProcess()::path);
         line.setParameterExceptionHandler((failure, _) -> {
             System.err.println("shoal bench: " + firstLine(failure) + " Try: ./shoal bench --help");
             return CommandLine.ExitCode.USAGE;

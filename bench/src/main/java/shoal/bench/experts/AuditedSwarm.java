@@ -19,6 +19,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.proof.VerdictFolder;
@@ -29,13 +30,13 @@ final class AuditedSwarm implements AutoCloseable {
     private static final int NODES = 3;
 
     private final LocalSwarm swarm;
-    private final GenerateClient client = new GenerateClient(null, "bench");
+    private final GenerateClient client = new GenerateClient(Environment.ofProcess(), null, "bench");
     private final Map<NodeId, Liar> liars = new HashMap<>();
     private final String cluster = "cluster.name=liars-" + UUID.randomUUID();
     private @Nullable RoleProcess coordinator;
 
     AuditedSwarm(Path directory) {
-        swarm = new LocalSwarm(directory, "bench");
+        swarm = new LocalSwarm(Environment.ofProcess(), directory, "bench");
     }
 
     /** @param seeds a folder with the model @param vocabulary 0 for nodes that cannot lie */

@@ -48,6 +48,7 @@ import shoal.verticles.cli.Main;
 import shoal.verticles.cli.Relaunch;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.experts.HolderClient;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageHost;
@@ -101,7 +102,7 @@ final class HolderRig implements AutoCloseable {
     HolderRig(Path model, Path folder) throws IOException {
         this.model = model;
         this.folder = Files.createTempDirectory(folder, "holder");
-        swarm = new LocalSwarm(this.folder, "bench");
+        swarm = new LocalSwarm(Environment.ofProcess(), this.folder, "bench");
         file = ModelFile.open(model);
         registry = ExpertRegistry.of(file.header());
         inMemory = Math.min(registry.usedPerToken(), registry.expertsPerLayer() / 2);

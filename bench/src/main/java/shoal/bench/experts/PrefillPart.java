@@ -26,6 +26,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
@@ -63,7 +64,7 @@ final class PrefillPart implements Part {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "bench", QuicEndpoint.PROTOCOL)));
-        try (var swarm = new LocalSwarm(setup.scratch().resolve("prefill"), "bench")) {
+        try (var swarm = new LocalSwarm(Environment.ofProcess(), setup.scratch().resolve("prefill"), "bench")) {
             start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + model.getParent());
             Endpoint node = start(swarm, Role.NODE, "prefill.serve=true")
                     .running()

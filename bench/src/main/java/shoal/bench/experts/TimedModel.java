@@ -19,6 +19,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.model.LocalModel;
+import shoal.verticles.environment.Environment;
 
 /** A whole model in this process, whose prompts may begin elsewhere. */
 final class TimedModel implements AutoCloseable {
@@ -34,7 +35,7 @@ final class TimedModel implements AutoCloseable {
 
     /** @param kernels null for the fastest; threads 0 for one a core */
     TimedModel(Path file, @Nullable String kernels, int threads) throws IOException {
-        model = LocalModel.open(file, KernelSettings.providerFor(kernels, "cpu"), threads);
+        model = LocalModel.open(Environment.ofProcess(), file, KernelSettings.providerFor(kernels, "cpu"), threads);
     }
 
     Stage stage() {

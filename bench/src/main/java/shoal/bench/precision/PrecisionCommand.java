@@ -24,6 +24,7 @@ import shoal.codec.wire.ActivationCodec;
 import shoal.codec.wire.ActivationType;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 
 /** Measures perplexity with each encoding between stages and each KV cache type. The stages run in one process, with a swarm's codec. */
 @Command(name = "precision", description = "What narrower activations and KV caches cost in perplexity.")
@@ -70,7 +71,7 @@ public final class PrecisionCommand extends BenchCommand {
         if (chunks < 1) {
             throw new IllegalArgumentException("--chunks is " + chunks + ", allowed 1 and more.");
         }
-        Path model = Models.resolve(modelName);
+        Path model = Models.resolve(modelName, Environment.ofProcess());
         for (Path named : List.of(model, text)) {
             if (!Files.isRegularFile(named)) {
                 throw new IllegalArgumentException(named + " is not a file. Check --model and --text.");

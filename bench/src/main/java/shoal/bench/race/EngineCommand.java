@@ -18,6 +18,7 @@ import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
 import shoal.verticles.cli.Relaunch;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubUnavailableException;
 
 /** The inference engine beside others, on the same file, with the same threads, taking turns. */
@@ -220,7 +221,9 @@ public final class EngineCommand extends BenchCommand {
             try {
                 for (String type : types.isEmpty() ? PUBLISHED_TYPES : types) {
                     entries.add(new Entry(
-                            RacedModel.of("SmolLM2-135M " + type, Models.resolve(PUBLISHED + ":" + type)),
+                            RacedModel.of(
+                                    "SmolLM2-135M " + type,
+                                    Models.resolve(PUBLISHED + ":" + type, Environment.ofProcess())),
                             PUBLISHED_DEPTH));
                 }
             } catch (HubUnavailableException offline) {
@@ -228,7 +231,7 @@ public final class EngineCommand extends BenchCommand {
             }
         }
         for (String name : models) {
-            Path file = Models.resolve(name);
+            Path file = Models.resolve(name, Environment.ofProcess());
             entries.add(new Entry(RacedModel.of(String.valueOf(file.getFileName()), file), 0));
         }
         List<String> shapes = defaultSet ? SHAPES : RecentShapes.expand(like);

@@ -16,6 +16,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.quic.QuicEndpoint;
@@ -48,8 +49,8 @@ public final class WarmReceiver {
                             null,
                             "bench",
                             QuicEndpoint.PROTOCOL)));
-            await(vertx.deployVerticle(
-                    new PieceFetcherVerticle(endpoint, store, bus, profile, List.of(Endpoint.parse(arguments[0])))));
+            await(vertx.deployVerticle(new PieceFetcherVerticle(
+                    Environment.ofProcess(), endpoint, store, bus, profile, List.of(Endpoint.parse(arguments[0])))));
             var first = new AtomicLong();
             bus.listen(Addresses.PIECES_VERIFIED, _ -> first.compareAndSet(0, System.nanoTime()));
             for (String hash : Arrays.asList(arguments).subList(2, arguments.length)) {

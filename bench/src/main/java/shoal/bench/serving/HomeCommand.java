@@ -14,6 +14,7 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 
 /** {@code ./shoal bench home}: a model that no one machine holds, on a home's network. */
 @Command(
@@ -91,7 +92,7 @@ public final class HomeCommand extends BenchCommand {
             throw new IOException(whyNot.get());
         }
         Path file = (model != null
-                        ? Models.resolve(model)
+                        ? Models.resolve(model, Environment.ofProcess())
                         : RandomModels.get(cache, like, FileType.of(type), HomeCommand::progress))
                 .toAbsolutePath();
         var report = new Report("home", Machine.described())

@@ -18,6 +18,7 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 
 /** {@code ./shoal bench serving}: what a swarm of processes on this machine does beside one process, and when stages die. */
 @Command(
@@ -263,7 +264,7 @@ public final class ServingCommand extends BenchCommand {
             String sibling =
                     drafts.sibling == null && DraftModels.MODEL.equals(model) ? DraftModels.SIBLING : drafts.sibling;
             new Drafts(settings, drafts, report, ServingCommand::progress)
-                    .measure(sibling == null ? null : Models.resolve(sibling));
+                    .measure(sibling == null ? null : Models.resolve(sibling, Environment.ofProcess()));
         }
         Path binaries = peer;
         if (parts.contains("rpc") && binaries != null) {
@@ -292,7 +293,7 @@ public final class ServingCommand extends BenchCommand {
         }
         var models = new ArrayList<Path>();
         if (model != null) {
-            models.add(Models.resolve(model));
+            models.add(Models.resolve(model, Environment.ofProcess()));
         } else {
             for (String shape : like == null ? TOGETHER_SHAPES : List.of(like)) {
                 models.add(RandomModels.get(
@@ -320,7 +321,7 @@ public final class ServingCommand extends BenchCommand {
         }
         String shape = like != null ? like : parts.contains("fairness") ? "gemma3-1b" : "llama-1b";
         return model != null
-                ? Models.resolve(model)
+                ? Models.resolve(model, Environment.ofProcess())
                 : RandomModels.get(cache, shape, FileType.of(type == null ? "Q8_0" : type), ServingCommand::progress);
     }
 }

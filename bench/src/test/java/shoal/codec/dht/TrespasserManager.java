@@ -42,4 +42,8 @@ public final class TrespasserManager {
     String inTheDefaultLocale(double number) {
         return String.format("%f", number);
     }
+
+    String fromTheProcess() {
+        return System.getenv("HOME");
+    }
 }

@@ -5,7 +5,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many cores this process's computing threads may use: fewer threads compute, and below one core the last one rests in between.
+ * How many cores a machine's computing threads may use: fewer threads compute, and below one core the last one rests in between.
  *
  * <p>A low priority would not do. Linux compares priorities only within a control group or a session, an ordinary user cannot raise
  * one again, and a starved thread would hold an answer up for good.
@@ -16,9 +16,34 @@ public final class Throttle {
 
     private static final ThreadLocal<Account> ACCOUNTS = ThreadLocal.withInitial(Account::new);
 
-    private static volatile double cores = Double.POSITIVE_INFINITY;
-    /** Stands for the present stretch of time with a limit; null outside of one. */
-    private static volatile @Nullable Object stretch;
+    private static final ThreadLocal<Limit> LIMITS = new InheritableThreadLocal<>() {
+        @Override
+        protected Limit initialValue() {
+            return Limit.OF_PROCESS;
+        }
+    };
+
+    /** One machine's limit. Threads inherit it, since the kernels start threads of their own. */
+    public static final class Limit {
+        /** It holds for all threads that were given no other. */
+        public static final Limit OF_PROCESS = new Limit();
+
+        private volatile double cores = Double.POSITIVE_INFINITY;
+
+        /** Stands for the present stretch of time with a limit; null outside of one. */
+        private volatile @Nullable Object stretch;
+
+        /** @param most cores, above 0; infinite for no limit */
+        public synchronized void set(double most) {
+            cores = most;
+            stretch = Double.isInfinite(most) ? null : stretch == null ? new Object() : stretch;
+        }
+
+        /** Makes it hold for the calling thread, and for all that this one starts from now on. */
+        public void adopt() {
+            LIMITS.set(this);
+        }
+    }
 
     /** One thread's clocks after its last rest. */
     private static final class Account {
@@ -30,15 +55,14 @@ public final class Throttle {
 
     private Throttle() {}
 
-    /** @param most above 0; infinite for no limit */
-    public static synchronized void limit(double most) {
-        cores = most;
-        stretch = Double.isInfinite(most) ? null : stretch == null ? new Object() : stretch;
+    /** Sets the calling thread's limit, as {@link Limit#set}. */
+    public static void limit(double most) {
+        LIMITS.get().set(most);
     }
 
     /** How many of so many threads may compute now; at least one. */
     public static int threads(int all) {
-        return Math.clamp((long) cores, 1, all);
+        return Math.clamp((long) LIMITS.get().cores, 1, all);
     }
 
     /**
@@ -57,12 +81,13 @@ public final class Throttle {
     }
 
     private static void rest(long leastBusyNanos, int threads) {
-        Object present = stretch;
+        Limit limit = LIMITS.get();
+        Object present = limit.stretch;
         if (present == null) {
             return;
         }
         Account account = ACCOUNTS.get();
-        if (cores >= threads) {
+        if (limit.cores >= threads) {
             account.stretch = null;
             return;
         }
@@ -71,9 +96,9 @@ public final class Throttle {
             if (busy < leastBusyNanos) {
                 return;
             }
-            for (long left = owed(account, busy * threads);
-                    left > 0 && stretch != null && !Thread.currentThread().isInterrupted();
-                    left = owed(account, busy * threads)) {
+            for (long left = owed(account, busy * threads, limit.cores);
+                    left > 0 && limit.stretch != null && !Thread.currentThread().isInterrupted();
+                    left = owed(account, busy * threads, limit.cores)) {
                 LockSupport.parkNanos(Math.min(left, LOOK_NANOS));
             }
         }
@@ -82,7 +107,7 @@ public final class Throttle {
         account.nanos = System.nanoTime();
     }
 
-    private static long owed(Account account, long busyNanos) {
+    private static long owed(Account account, long busyNanos, double cores) {
         return (long) (busyNanos / cores) - (System.nanoTime() - account.nanos);
     }
 }

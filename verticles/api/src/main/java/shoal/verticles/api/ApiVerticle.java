@@ -50,6 +50,7 @@ import shoal.verticles.api.routing.ProxyClient;
 import shoal.verticles.api.routing.ProxyServer;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.peer.Peers;
@@ -60,6 +61,7 @@ import shoal.verticles.trace.Tracer;
 public final class ApiVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ApiVerticle.class);
 
+    private final Environment environment;
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
@@ -80,11 +82,18 @@ public final class ApiVerticle extends VerticleBase {
     private int port;
 
     /** @param key that clients must send, or null if any client may ask */
-    public ApiVerticle(Peers endpoint, CommandBus bus, Profile profile, @Nullable String key) {
-        this(endpoint, bus, profile, key, KeepAlive.INTERVAL);
+    public ApiVerticle(Environment environment, Peers endpoint, CommandBus bus, Profile profile, @Nullable String key) {
+        this(environment, endpoint, bus, profile, key, KeepAlive.INTERVAL);
     }
 
-    ApiVerticle(Peers endpoint, CommandBus bus, Profile profile, @Nullable String key, Duration keepAlive) {
+    ApiVerticle(
+            Environment environment,
+            Peers endpoint,
+            CommandBus bus,
+            Profile profile,
+            @Nullable String key,
+            Duration keepAlive) {
+        this.environment = environment;
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -182,7 +191,7 @@ public final class ApiVerticle extends VerticleBase {
 
     private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
         var access = new Access(settings, entrance);
-        var keys = new Keys(access, key, people);
+        var keys = new Keys(environment.localSecret(), access, key, people);
         if (people != null) {
             stopListening = people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
         }
@@ -201,7 +210,7 @@ public final class ApiVerticle extends VerticleBase {
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin);
-        var rights = new RouteRights(keys, settings);
+        var rights = new RouteRights(environment.localSecret(), keys, settings);
         rights.guard(router);
         int guards = router.getRoutes().size();
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
@@ -224,7 +233,7 @@ public final class ApiVerticle extends VerticleBase {
         new LlamaCppRoutes(models, generator, coordinating.get().coordinator().sequences()).mount(router);
         new EmbeddingRoutes(models, bodies, metrics).mount(router);
         new ExpertPredictorRoutes(models).mount(router);
-        new ModelRoutes(bus, bodies, rights, isMachine).mount(router);
+        new ModelRoutes(environment.localSecret(), bus, bodies, rights, isMachine).mount(router);
         router.get("/v1/shoal/catalogue").handler(new CatalogueRoute(vertx, bus, isMachine)::answer);
         router.post("/v1/shoal/documents").handler(generator.pdfs()::answer);
 

@@ -50,8 +50,10 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -89,7 +91,7 @@ final class ApiVerticleTest {
             return Future.succeededFuture(
                     new Local.GenerationAccepted("m", new Local.Tokenized(List.of(1), _ -> new byte[0])));
         });
-        api = new ApiVerticle(endpoint, bus, profile, null, Duration.ofMillis(5));
+        api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, null, Duration.ofMillis(5));
         await(vertx.deployVerticle(api));
         url = api.baseUrl() + "/completions";
     }
@@ -158,7 +160,11 @@ final class ApiVerticleTest {
     void aRouteWithoutARowAnswersNobody() throws Exception {
         Profile.Api settings = new ProfileReader().read().api();
         Router router = Router.router(vertx);
-        new RouteRights(new Keys(new Access(settings), null, null), settings).guard(router);
+        new RouteRights(
+                        Environment.ofProcess().localSecret(),
+                        new Keys(Environment.ofProcess().localSecret(), new Access(settings), null, null),
+                        settings)
+                .guard(router);
         router.get("/v1/shoal/forgotten").handler(RoutingContext::end);
         router.route().failureHandler(new Failures(ErrorForm.OPENAI, new ApiMetrics()));
         int port = await(vertx.createHttpServer().requestHandler(router).listen(0, "127.0.0.1"))
@@ -179,8 +185,10 @@ final class ApiVerticleTest {
         "//v1/shoal/%69nvitations"
     })
     void anotherAccountOnLoopbackCannotInvite(String path) throws Exception {
-        for (String proof :
-                List.of("none", LocalProof.value(), LocalProof.ownPage("").replace("/#own=", ""))) {
+        for (String proof : List.of(
+                "none",
+                LocalProof.value(LocalSecret.ofUser()),
+                LocalProof.ownPage("").replace("/#own=", ""))) {
             HttpResponse<String> answer = http.send(
                     HttpRequest.newBuilder(URI.create(url.replace("/v1/completions", path)))
                             .header("Content-Type", "application/json")

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.member.Charter;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmBook;
@@ -87,7 +88,7 @@ final class KeysTest {
         assertEquals(List.of(401, 401, 200), List.of(chat("", AFAR), chat("placeholder", AFAR), chat(key, AFAR)));
         assertEquals(200, chat("", AFAR[0], AFAR[1], "X-Api-Key", key));
         assertEquals(List.of(200, 200), List.of(chat(""), chat("placeholder")));
-        assertEquals(200, chat("", AFAR[0], AFAR[1], LocalProof.HEADER, LocalProof.value()));
+        assertEquals(200, chat("", AFAR[0], AFAR[1], LocalProof.HEADER, LocalProof.value(LocalSecret.ofUser())));
         people.remove("Ann", "");
         assertEquals(List.of(401, 401, 401, 200), List.of(chat(key, AFAR), chat(key), chat("", AFAR), chat("")));
     }
@@ -109,12 +110,13 @@ final class KeysTest {
         for (String route : RouteRights.routesOf(RouteRights.Caller.OWN_USER)) {
             assertEquals(
                     403,
-                    send(route, "{}", bens, LocalProof.HEADER, LocalProof.value())
+                    send(route, "{}", bens, LocalProof.HEADER, LocalProof.value(LocalSecret.ofUser()))
                             .statusCode(),
                     route);
             assertEquals(
                     404,
-                    send(route, "{}", "", LocalProof.HEADER, LocalProof.value()).statusCode(),
+                    send(route, "{}", "", LocalProof.HEADER, LocalProof.value(LocalSecret.ofUser()))
+                            .statusCode(),
                     route);
         }
     }
@@ -182,7 +184,10 @@ final class KeysTest {
         }));
         refused.join();
         assertEquals(List.of(200, 200), List.of(chat(key), chat("weak")));
-        assertEquals(200, chat("", LocalProof.HEADER, LocalProof.value()), "the machine's user needs no key");
+        assertEquals(
+                200,
+                chat("", LocalProof.HEADER, LocalProof.value(LocalSecret.ofUser())),
+                "the machine's user needs no key");
     }
 
     @Test

@@ -36,6 +36,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.JsonNode;
@@ -97,7 +98,7 @@ final class NamesTest {
             started = start;
             return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.BUSY, "busy"));
         });
-        var api = new ApiVerticle(endpoint, bus, profile, null);
+        var api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, null);
         vertx.deployVerticle(api).await();
         port = URI.create(api.baseUrl()).getPort();
     }

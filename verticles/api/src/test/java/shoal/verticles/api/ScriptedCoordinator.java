@@ -23,6 +23,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.quic.QuicEndpoint;
@@ -87,7 +88,7 @@ final class ScriptedCoordinator implements AutoCloseable {
             asked.add(wish);
             return Future.succeededFuture(new Local.Embedded(List.of(new float[] {1, 2}), 1));
         });
-        var api = new ApiVerticle(endpoint, bus, profile, key).serving(people);
+        var api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, key).serving(people);
         vertx.deployVerticle(api).await();
         url = api.baseUrl().replace("/v1", "");
     }

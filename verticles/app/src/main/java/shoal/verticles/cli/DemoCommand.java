@@ -30,6 +30,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.demo.Demo;
 import shoal.verticles.demo.ExpertsDemo;
 import shoal.verticles.demo.TogetherDemo;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ModelSplitter;
 
 /** Runs a whole swarm on one machine. */
@@ -110,11 +111,17 @@ final class DemoCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object; everything else goes to standard error.")
     private boolean json;
 
+    private final Environment environment;
+
+    DemoCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (stop) {
-            int stopped = Demo.stop();
-            System.out.println(stopped == 0 ? "No swarm is running." : "Ended " + stopped + " swarm(s).");
+            int stopped = Demo.stop(environment);
+            environment.println(stopped == 0 ? "No swarm is running." : "Ended " + stopped + " swarm(s).");
             return CommandLine.ExitCode.OK;
         }
         if (together) {
@@ -136,10 +143,11 @@ final class DemoCommand implements Callable<Integer> {
         }
 
         Sampling sampling = samplingOptions.sampling(false);
-        Path model = modelName == null ? null : Models.resolve(modelName);
+        Path model = modelName == null ? null : Models.resolve(modelName, environment);
         return Demo.run(
+                environment,
                 new Demo.Options(nodes, shards, model, prompt(model), tokens, sampling, kill, keep, json, magnet),
-                new Program());
+                new Program(environment));
     }
 
     private int computeTogether() throws IOException, InterruptedException {
@@ -148,10 +156,11 @@ final class DemoCommand implements Callable<Integer> {
         if (tokens == 1) {
             throw new ProfileException("--together times the tokens after the first. Ask for 2 --tokens or more.");
         }
-        Path model = modelName == null ? null : Models.resolve(modelName);
+        Path model = modelName == null ? null : Models.resolve(modelName, environment);
         return TogetherDemo.run(
+                environment,
                 new TogetherDemo.Options(model, prompt(model), tokens, samplingOptions.sampling(false), json),
-                new Program());
+                new Program(environment));
     }
 
     private void refuseBeside(String kind, String... options) {
@@ -166,16 +175,17 @@ final class DemoCommand implements Callable<Integer> {
     private int pageExperts() throws IOException, InterruptedException {
         refuseBeside("--experts", "--nodes", "--shards", "--magnet", "--keep");
         requireRange("--tokens", tokens, 1 << 20);
-        Path model = modelName == null ? null : Models.resolve(modelName);
+        Path model = modelName == null ? null : Models.resolve(modelName, environment);
         return ExpertsDemo.run(
+                environment,
                 new ExpertsDemo.Options(model, prompt(model), tokens, samplingOptions.sampling(false), json),
-                new Program());
+                new Program(environment));
     }
 
     /** Chooses the prompt. Opening the model also refuses a file that cannot run, before any process starts. */
     private Demo.Prompt prompt(@Nullable Path file) throws IOException {
         if (file != null) {
-            try (LocalModel local = LocalModel.open(file, KernelSettings.CPU, 1)) {
+            try (LocalModel local = LocalModel.open(environment, file, KernelSettings.CPU, 1)) {
                 if (prompt == null && local.header().text("tokenizer.chat_template") != null) {
                     return new Demo.Prompt(question(local), "> " + QUESTION + "\n\n");
                 }
@@ -205,6 +215,12 @@ final class DemoCommand implements Callable<Integer> {
 
     /** What the demo needs of this program. */
     private static final class Program implements Demo.Tools {
+        private final Environment environment;
+
+        Program(Environment environment) {
+            this.environment = environment;
+        }
+
         @Override
         public List<String> command(boolean computes) {
             boolean byVectors = computes && !VectorModule.computesNatively();
@@ -243,13 +259,13 @@ final class DemoCommand implements Callable<Integer> {
 
         @Override
         public String link(Path file, Endpoint peer) throws IOException {
-            Metainfo hashed = TorrentCommand.hash(file);
+            Metainfo hashed = TorrentCommand.hash(environment, file);
             return new MagnetLink(hashed.infoHash(), hashed.name(), List.of(peer)).toString();
         }
 
         @Override
         public Demo.Reference generate(Path model, String prompt, int tokens, Sampling sampling) throws IOException {
-            try (LocalModel local = LocalModel.open(model, KernelSettings.CPU, 1)) {
+            try (LocalModel local = LocalModel.open(environment, model, KernelSettings.CPU, 1)) {
                 var generation = local.generator().generate(prompt, tokens, sampling, _ -> {});
                 return new Demo.Reference(generation.tokens(), generation.text());
             }

@@ -14,16 +14,17 @@ import shoal.bridge.library.Windows;
 import shoal.bridge.library.WindowsPower;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
+import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Output;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.config.Amounts;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.environment.Environment;
 
 /**
  * The program, once the JVM has what it needs ({@link Relaunch}). Every failure that a user can cause ends as one line and an exit code
@@ -34,6 +35,8 @@ public final class Main {
 
     public static void main(String[] args) {
         ProcessEnd.claim();
+        Environment environment = Environment.ofProcess();
+        ConsoleLog.adoptOtherThreads(environment);
         Locale.setDefault(Locale.ROOT); // Libraries format numbers and fold case in the default locale.
         // The engine logs through the JDK, whose own format takes two lines.
         System.getProperties().putIfAbsent("java.util.logging.SimpleFormatter.format", "%5$s%6$s%n");
@@ -51,17 +54,19 @@ public final class Main {
 
         VectorModule.restartBy(() -> Relaunch.withVectors(args));
         HeadStart.begin(args);
-        Output output = Output.install();
-        ProcessEnd.exit(output.end(run(args)));
+        Output output = Output.install(environment);
+        Thread.setDefaultUncaughtExceptionHandler(
+                (thread, failure) -> UncaughtFailures.report(thread, failure, environment.err()));
+        environment.lifetime().exit(output.end(run(environment, args)));
     }
 
-    public static int run(String[] args) {
-        Thread.setDefaultUncaughtExceptionHandler(
-                (thread, failure) -> UncaughtFailures.report(thread, failure, System.err));
-        CommandLine line = ShoalCommand.line(args);
+    public static int run(Environment environment, String[] args) {
+        ConsoleLog.adopt(environment);
+        environment.throttle().adopt();
+        CommandLine line = ShoalCommand.line(environment, args);
         line.setCaseInsensitiveEnumValuesAllowed(true);
         line.setExpandAtFiles(false); // a prompt may begin with @, and --json-schema reads @FILE itself
-        line.registerConverter(Path.class, Main::path);
+        line.registerConverter(Path.class, typed -> path(environment, typed));
         registerNumber(
                 line,
                 int.class,
@@ -71,19 +76,18 @@ public final class Main {
         registerNumber(line, long.class, Long.class, Long::valueOf, "whole number");
         registerNumber(line, float.class, Float.class, Float::valueOf, "number");
         line.setParameterExceptionHandler((failure, _) -> {
-            System.err.println(
-                    "shoal: " + WebAddress.redact(ErrorLine.of(failure)) + suggestion(failure) + " Try: shoal "
-                            + (failure.getCommandLine().getCommandName().equals("shoal")
-                                    ? ""
-                                    : failure.getCommandLine().getCommandName() + " ")
-                            + "--help");
+            environment.note("shoal: " + WebAddress.redact(ErrorLine.of(failure)) + suggestion(failure) + " Try: shoal "
+                    + (failure.getCommandLine().getCommandName().equals("shoal")
+                            ? ""
+                            : failure.getCommandLine().getCommandName() + " ")
+                    + "--help");
             return ExitCodes.USAGE;
         });
         line.setExecutionExceptionHandler((failure, _, _) -> {
             if (failure instanceof Output.Lost) {
                 return ExitCodes.FAILURE;
             }
-            fail(ErrorLine.of(failure));
+            fail(environment, ErrorLine.of(failure));
             if (isBug(failure)) {
                 LoggerFactory.getLogger(Main.class).debug("the failure's origin", failure);
             }
@@ -110,8 +114,8 @@ public final class Main {
         }
     }
 
-    private static void fail(String line) {
-        System.err.println(TerminalSize.now().wrap("shoal: " + line));
+    private static void fail(Environment environment, String line) {
+        Terminal.noteWrapped(environment, "shoal: " + line);
     }
 
     private static String suggestion(CommandLine.ParameterException failure) {
@@ -131,9 +135,9 @@ public final class Main {
                 : command.getParent() == null ? ShoalCommand.suggestion(word) : "";
     }
 
-    private static Path path(String typed) {
+    private static Path path(Environment environment, String typed) {
         try {
-            return Home.path(typed);
+            return environment.path(typed);
         } catch (ProfileException noHome) {
             throw new CommandLine.TypeConversionException(noHome.getMessage());
         }

@@ -8,6 +8,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
@@ -65,6 +66,7 @@ import shoal.verticles.cli.swarm.StatusCommand;
 import shoal.verticles.cli.swarm.UpCommand;
 import shoal.verticles.cli.swarm.VerifyCommand;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.environment.Environment;
 
 /** The root command. Without arguments it says what to type next. */
 @Command(
@@ -215,6 +217,12 @@ final class ShoalCommand implements Runnable {
     @Option(names = "--help-all", help = true, description = "Show all commands and exit.")
     private boolean helpsWithAll;
 
+    private final Environment environment;
+
+    ShoalCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Option(
             names = "--log-level",
             scope = CommandLine.ScopeType.INHERIT,
@@ -225,7 +233,7 @@ final class ShoalCommand implements Runnable {
             throw new CommandLine.ParameterException(
                     spec.commandLine(), "--log-level is '" + level + "', allowed are error, warn, info, debug, trace.");
         }
-        System.setProperty(ConsoleLog.LEVEL_SET, level);
+        environment.log().askFor(level);
         ConsoleLog.setLevel(level);
     }
 
@@ -234,8 +242,8 @@ final class ShoalCommand implements Runnable {
     }
 
     /** Builds the command line for these words. Only the named command is built, since building all takes longer than a small transfer. */
-    static CommandLine line(String[] args) {
-        var line = new CommandLine(new ShoalCommand());
+    static CommandLine line(Environment environment, String[] args) {
+        var line = new CommandLine(new ShoalCommand(environment), new CommandFactory(environment));
         boolean named = args.length > 0
                 && COMMANDS.stream().anyMatch(command -> command.getKey().equals(args[0]));
         for (Map.Entry<String, Class<?>> command : COMMANDS) {
@@ -292,9 +300,9 @@ final class ShoalCommand implements Runnable {
     @Override
     public void run() {
         if (helpsWithAll) {
-            Terminal.control(System.out, fullHelp(spec.commandLine())); // It has colours on a terminal.
+            Terminal.control(environment.out(), fullHelp(spec.commandLine())); // It has colours on a terminal.
         } else {
-            System.out.print(WELCOME);
+            environment.out().print(WELCOME);
         }
     }
 }

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import shoal.bridge.library.Windows;
 import shoal.bridge.library.WindowsConsole;
 import shoal.verticles.cli.common.ExitCodes;
-import shoal.verticles.launcher.Signals;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.service.Restarts;
 import shoal.verticles.service.UserService;
 
@@ -47,7 +47,9 @@ final class WindowsChild {
             var builder = new ProcessBuilder(command).inheritIO();
             builder.environment().putAll(UserService.variablesOf(System.getProperties()));
             Process child = builder.start();
-            Signals.on("INT", () -> {}); // Both get Ctrl-C, and the child decides whether it means the end.
+            Environment.ofProcess()
+                    .lifetime()
+                    .onSignal("INT", () -> {}); // Both get Ctrl-C, and the child decides whether it means the end.
             return child.waitFor();
         }
     }

@@ -18,6 +18,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -29,6 +30,7 @@ public final class Demo {
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final long READY_SECONDS = 300;
 
+    private final Environment environment;
     private final Options options;
     private final Tools tools;
     private final Screen screen;
@@ -101,7 +103,8 @@ public final class Demo {
         String software();
     }
 
-    private Demo(Options options, Tools tools, Screen screen, DemoSwarm swarm) {
+    private Demo(Environment environment, Options options, Tools tools, Screen screen, DemoSwarm swarm) {
+        this.environment = environment;
         this.options = options;
         this.tools = tools;
         this.screen = screen;
@@ -109,8 +112,13 @@ public final class Demo {
     }
 
     /** Runs the demo; returns the exit code. */
-    public static int run(Options options, Tools tools) throws IOException, InterruptedException {
-        return DemoSwarm.run(tools, options.json(), (swarm, screen) -> new Demo(options, tools, screen, swarm).play());
+    public static int run(Environment environment, Options options, Tools tools)
+            throws IOException, InterruptedException {
+        return DemoSwarm.run(
+                environment,
+                tools,
+                options.json(),
+                (swarm, screen) -> new Demo(environment, options, tools, screen, swarm).play());
     }
 
     private int play() throws IOException, InterruptedException {
@@ -152,7 +160,7 @@ public final class Demo {
         screen.settle();
         screen.line("");
         GenerateClient.Answer answer;
-        try (var client = new GenerateClient(null, tools.software())) {
+        try (var client = new GenerateClient(environment, null, tools.software())) {
             screen.text(options.prompt().shown());
             answer = client.generate(
                     List.of(DemoSwarm.endpoint(coordinatorReady)),
@@ -166,7 +174,7 @@ public final class Demo {
         summary.lines().forEach(screen::line);
         screen.line(String.format(Locale.ROOT, "%.1f s in all", (System.nanoTime() - begun) / 1e9));
         if (options.json()) {
-            System.out.println(JSON.writeValueAsString(
+            environment.println(JSON.writeValueAsString(
                     summary.report(options.keep() ? coordinatorReady.path("api").asString() : null)));
         }
         if (options.kill() && victim == null) {
@@ -317,8 +325,8 @@ public final class Demo {
     }
 
     /** Ends all swarms that were kept; returns how many. */
-    public static int stop() throws IOException {
-        return DemoFolder.stopKept(DemoSwarm.temporary());
+    public static int stop(Environment environment) throws IOException {
+        return DemoFolder.stopKept(DemoSwarm.temporary(environment));
     }
 
     // ------------------------------------------------------------------------------------------ what came of it

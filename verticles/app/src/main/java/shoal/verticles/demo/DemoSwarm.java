@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.config.ShippedProfile;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.environment.Lifetime;
 import tools.jackson.databind.JsonNode;
 
 /** The processes of one demo, each with its shipped profile. Safe for several threads. */
@@ -58,30 +61,28 @@ final class DemoSwarm {
     }
 
     /** Ends all processes afterwards, or at a signal, unless they are {@link #keep kept}. */
-    static int run(Demo.Tools tools, boolean json, Play play) throws IOException, InterruptedException {
+    static int run(Environment environment, Demo.Tools tools, boolean json, Play play)
+            throws IOException, InterruptedException {
         var out = new PrintStream(
                 new FileOutputStream(json ? FileDescriptor.err : FileDescriptor.out), true, StandardCharsets.UTF_8);
         boolean terminal =
-                System.console() != null && System.console().isTerminal() && System.getenv("NO_COLOR") == null;
-        var screen = new Screen(out, terminal, TerminalSize.now());
-        var swarm = new DemoSwarm(tools, screen, DemoFolder.create(temporary()));
-        Thread atExit = Thread.ofPlatform().unstarted(swarm::end);
-        Runtime.getRuntime().addShutdownHook(atExit);
+                environment.isInteractive() && environment.variables().get(Variable.NO_COLOR.name()) == null;
+        var screen = new Screen(out, terminal, TerminalSize.now(environment));
+        var swarm = new DemoSwarm(tools, screen, DemoFolder.create(temporary(environment)));
+        Lifetime.Hook atExit = environment.lifetime().atExit("demo", swarm::end);
         try {
             return play.run(swarm, screen);
         } finally {
             swarm.end();
-            try {
-                Runtime.getRuntime().removeShutdownHook(atExit);
-            } catch (IllegalStateException shuttingDown) {
+            if (!atExit.cancel()) {
                 // A user who stopped the demo needs no report of the failures that follow.
                 Thread.sleep(Long.MAX_VALUE);
             }
         }
     }
 
-    static Path temporary() {
-        return Path.of(System.getProperty("java.io.tmpdir"));
+    static Path temporary(Environment environment) {
+        return environment.temporaryDirectory();
     }
 
     Path folder() {

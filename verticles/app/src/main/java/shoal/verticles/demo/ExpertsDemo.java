@@ -23,6 +23,7 @@ import shoal.codec.expert.ExpertSlots;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.MissingNode;
@@ -35,6 +36,7 @@ public final class ExpertsDemo {
     private static final String BUNDLED = "stories-moe-q4_0.gguf";
     private static final long READY_SECONDS = 600;
 
+    private final Environment environment;
     private final Options options;
     private final Demo.Tools tools;
     private final DemoSwarm swarm;
@@ -54,7 +56,8 @@ public final class ExpertsDemo {
     /** @param experts how many it is to have in memory */
     private record Holder(String share, long experts, CompletableFuture<Boolean> filled) {}
 
-    private ExpertsDemo(Options options, Demo.Tools tools, DemoSwarm swarm, Screen screen) {
+    private ExpertsDemo(Environment environment, Options options, Demo.Tools tools, DemoSwarm swarm, Screen screen) {
+        this.environment = environment;
         this.options = options;
         this.tools = tools;
         this.swarm = swarm;
@@ -63,9 +66,13 @@ public final class ExpertsDemo {
     }
 
     /** Runs the demo; returns the exit code. */
-    public static int run(Options options, Demo.Tools tools) throws IOException, InterruptedException {
+    public static int run(Environment environment, Options options, Demo.Tools tools)
+            throws IOException, InterruptedException {
         return DemoSwarm.run(
-                tools, options.json(), (swarm, screen) -> new ExpertsDemo(options, tools, swarm, screen).play());
+                environment,
+                tools,
+                options.json(),
+                (swarm, screen) -> new ExpertsDemo(environment, options, tools, swarm, screen).play());
     }
 
     private int play() throws IOException, InterruptedException {
@@ -211,7 +218,7 @@ public final class ExpertsDemo {
             text.append(options.prompt().shown());
             talking = true;
         }
-        try (var client = new GenerateClient(null, tools.software())) {
+        try (var client = new GenerateClient(environment, null, tools.software())) {
             return client.generate(
                     List.of(DemoSwarm.endpoint(coordinator)),
                     new Frame.Generate(options.prompt().text(), options.tokens(), options.sampling()),
@@ -280,7 +287,7 @@ public final class ExpertsDemo {
                 answer.tokensPerSecond(),
                 identical ? "yes" : "NO"));
         if (options.json()) {
-            System.out.println(JsonMapper.shared()
+            environment.println(JsonMapper.shared()
                     .writeValueAsString(Map.of(
                             "identical",
                             identical,

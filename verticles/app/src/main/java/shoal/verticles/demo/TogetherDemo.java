@@ -15,6 +15,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -39,6 +40,7 @@ public final class TogetherDemo {
     /** Short answers are repeated for so long, and the median of their rates counts. */
     private static final long TIMED_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+    private final Environment environment;
     private final Options options;
     private final Demo.Tools tools;
     private final DemoSwarm swarm;
@@ -51,7 +53,8 @@ public final class TogetherDemo {
     /** @param model null for the bundled one, widened */
     public record Options(@Nullable Path model, Demo.Prompt prompt, int tokens, Sampling sampling, boolean json) {}
 
-    private TogetherDemo(Options options, Demo.Tools tools, DemoSwarm swarm, Screen screen) {
+    private TogetherDemo(Environment environment, Options options, Demo.Tools tools, DemoSwarm swarm, Screen screen) {
+        this.environment = environment;
         this.options = options;
         this.tools = tools;
         this.swarm = swarm;
@@ -59,9 +62,13 @@ public final class TogetherDemo {
     }
 
     /** Runs the demo; returns the exit code. */
-    public static int run(Options options, Demo.Tools tools) throws IOException, InterruptedException {
+    public static int run(Environment environment, Options options, Demo.Tools tools)
+            throws IOException, InterruptedException {
         return DemoSwarm.run(
-                tools, options.json(), (swarm, screen) -> new TogetherDemo(options, tools, swarm, screen).play());
+                environment,
+                tools,
+                options.json(),
+                (swarm, screen) -> new TogetherDemo(environment, options, tools, swarm, screen).play());
     }
 
     private int play() throws IOException, InterruptedException {
@@ -90,7 +97,7 @@ public final class TogetherDemo {
         JsonNode door = swarm.awaitReady(coordinator);
         var group = new GroupWatch(door.path("api").asString());
         var rounds = new ArrayList<TogetherSummary.Round>();
-        try (var client = new GenerateClient(null, tools.software())) {
+        try (var client = new GenerateClient(environment, null, tools.software())) {
             for (int count : MACHINES) {
                 screen.line("");
                 screen.heading(TogetherSummary.count(count, "machine"));
@@ -102,7 +109,7 @@ public final class TogetherDemo {
         screen.line("");
         summary.lines().forEach(screen::line);
         if (options.json()) {
-            System.out.println(JsonMapper.shared().writeValueAsString(summary.report()));
+            environment.println(JsonMapper.shared().writeValueAsString(summary.report()));
         }
         return summary.identical() ? 0 : 1;
     }

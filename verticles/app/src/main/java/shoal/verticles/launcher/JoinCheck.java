@@ -15,6 +15,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
@@ -23,6 +24,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** Tries the connections that a member of a cluster needs, in both directions, without joining. */
 public final class JoinCheck {
+    private final Environment environment;
     private final Profile profile;
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
     private final List<Finding> findings = new ArrayList<>();
@@ -34,13 +36,14 @@ public final class JoinCheck {
     public record Finding(
             String what, String found, @Nullable String remedy, boolean blocks) {}
 
-    private JoinCheck(Profile profile) {
+    private JoinCheck(Environment environment, Profile profile) {
+        this.environment = environment;
         this.profile = profile;
     }
 
     /** Blocks for some seconds for each connection that gets no answer. */
-    public static List<Finding> run(Profile profile, Endpoint bootstrap, String software) {
-        var check = new JoinCheck(profile);
+    public static List<Finding> run(Environment environment, Profile profile, Endpoint bootstrap, String software) {
+        var check = new JoinCheck(environment, profile);
         try {
             check.greet(bootstrap, software);
         } catch (IOException | ProfileException | PeerRefusedException failure) {
@@ -55,7 +58,15 @@ public final class JoinCheck {
         String file = profile.cluster().secretFile();
         ClusterSecret secret = file == null ? null : ClusterSecret.read(Path.of(file));
         var settings = new QuicEndpoint.Settings(
-                null, List.of(), Role.CLIENT, profile.cluster().name(), secret, software, QuicEndpoint.PROTOCOL);
+                null,
+                List.of(),
+                Role.CLIENT,
+                profile.cluster().name(),
+                secret,
+                software,
+                QuicEndpoint.PROTOCOL,
+                null,
+                environment.localSecret());
         QuicEndpoint endpoint =
                 QuicEndpoint.open(vertx, Identity.create(), settings).await();
         try {

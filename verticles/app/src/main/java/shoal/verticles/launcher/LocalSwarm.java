@@ -19,6 +19,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 
 /**
  * Runs several roles in this process, each apart and with its shipped profile, for benchmarks and tests. The rendezvous comes first, and
@@ -27,6 +28,7 @@ import shoal.verticles.config.ProfileReader;
 public final class LocalSwarm implements AutoCloseable {
     private static final Duration END_BOUND = Duration.ofSeconds(10);
 
+    private final Environment environment;
     private final Path directory;
     private final String software;
     private final LinkedHashMap<RoleProcess, Thread> running = new LinkedHashMap<>();
@@ -36,7 +38,8 @@ public final class LocalSwarm implements AutoCloseable {
     private @Nullable Endpoint bootstrap;
 
     /** @param directory gets one store for each role */
-    public LocalSwarm(Path directory, String software) {
+    public LocalSwarm(Environment environment, Path directory, String software) {
+        this.environment = environment;
 
         this.directory = directory;
         this.software = software;
@@ -51,7 +54,8 @@ public final class LocalSwarm implements AutoCloseable {
     public RoleProcess start(Role role, String name, Consumer<ProfileReader> settings)
             throws IOException, InterruptedException {
 
-        var reader = new ProfileReader()
+        var reader = environment
+                .profileReader()
                 .shipped(role.text())
                 .set("cluster.drainSeconds=0"); // All roles end together, so no node is left to take work over.
         if (!isFree(reader.read().quic().port())) {
@@ -63,7 +67,7 @@ public final class LocalSwarm implements AutoCloseable {
         settings.accept(reader);
         Path store = directory.resolve(name);
         Profile profile = reader.storeDirectory(store).read();
-        var process = new RoleProcess(profile, role, software, false);
+        var process = new RoleProcess(environment, profile, role, software, false);
 
         process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
         running.put(process, Thread.ofPlatform().name(name).start(() -> {

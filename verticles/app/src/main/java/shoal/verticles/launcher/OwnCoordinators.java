@@ -16,12 +16,14 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.CoordinatorVerticle;
 import shoal.verticles.coordinator.groups.GroupOrders;
 import shoal.verticles.coordinator.model.ModelOrigin;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.trace.Tracer;
 import shoal.verticles.wake.Sleepers;
 
 /** The coordinators that run in a process: one for the role, and on a machine one for each loaded model. Changing them blocks. */
 public final class OwnCoordinators {
+    private final Environment environment;
     private final RoleProcess.Running process;
     private final Tracer tracer;
     private final GroupOrders groups = new GroupOrders();
@@ -31,7 +33,8 @@ public final class OwnCoordinators {
 
     private record Deployed(String file, Coordination wish, CommandBus bus, List<String> deployments) {}
 
-    OwnCoordinators(RoleProcess.Running process, Tracer tracer) {
+    OwnCoordinators(Environment environment, RoleProcess.Running process, Tracer tracer) {
+        this.environment = environment;
         this.process = process;
         this.tracer = tracer;
         list();
@@ -59,7 +62,7 @@ public final class OwnCoordinators {
         boolean isFirst = wish.isDefault()
                 && running.stream().noneMatch(each -> each.bus().coordinator() == 0);
         CommandBus bus = process.bus().ofCoordinator(isFirst ? 0 : ++indexes);
-        var coordinator = new CoordinatorVerticle(quic, bus, wish.profile(), wish.withOwnTemplate())
+        var coordinator = new CoordinatorVerticle(environment, quic, bus, wish.profile(), wish.withOwnTemplate())
                 .tracedBy(tracer)
                 .inMachine(wish.origin(), wish.generators(), task, wish.warmsUp(), listener, groups);
         List<String> deployments = List.of(

@@ -19,8 +19,8 @@ import shoal.verticles.bus.Cluster;
 import shoal.verticles.bus.EnvelopeStreams;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
-import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.quic.ElasticWorkers;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -31,6 +31,7 @@ import shoal.verticles.quic.QuicEndpoint;
 final class ProcessBus {
     private static final Logger LOG = LoggerFactory.getLogger(RoleProcess.class);
 
+    private final Environment environment;
     private final Profile profile;
     private final Role role;
     private final NodeId self;
@@ -48,12 +49,14 @@ final class ProcessBus {
      * @param members of the bus; empty to found it
      */
     ProcessBus(
+            Environment environment,
             Profile profile,
             Role role,
             NodeId self,
             @Nullable ClusterSecret secret,
             OwnAddresses.@Nullable Choice addresses,
             List<Endpoint> members) {
+        this.environment = environment;
         this.profile = profile;
         this.role = role;
         this.self = self;
@@ -151,7 +154,7 @@ final class ProcessBus {
         OwnAddresses.Choice own = new OwnAddresses(profile).choose(null);
         // The bus carries commands, and loopback is open to every account and every forwarder.
         Cluster joined =
-                join(own, List.of(), secret == null ? LocalSecret.ofUser().findOrMake() : secret);
+                join(own, List.of(), secret == null ? environment.localSecret().findOrMake() : secret);
         synchronized (this) {
             if (closed) {
                 joined.leave();

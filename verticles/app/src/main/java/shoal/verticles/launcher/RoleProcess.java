@@ -21,7 +21,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.library.ProcessEnd;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.TorrentLink;
@@ -36,9 +35,10 @@ import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.dht.SavedTable;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.environment.Lifetime;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.membership.SwarmBook;
@@ -61,6 +61,7 @@ public final class RoleProcess {
     private static final int TERMINATED = 143;
     private static final Duration DRAIN = Duration.ofSeconds(2);
 
+    private final Environment environment;
     private final Profile profile;
     private final Role role;
     private final String software;
@@ -68,12 +69,13 @@ public final class RoleProcess {
     private final Parts parts;
     private final CompletableFuture<Boolean> ready = new CompletableFuture<>();
     private final CompletableFuture<Boolean> end = new CompletableFuture<>();
-    private final Thread atExit = Thread.ofPlatform().name("drain").unstarted(this::stop);
+
     private final CompletableFuture<String> served = new CompletableFuture<>();
     private @Nullable ShardStore store;
     private volatile @Nullable StageHost host;
     private @Nullable ProcessBus processBus;
     private volatile @Nullable OwnCoordinators coordinators;
+    private Lifetime.Hook atExit = () -> true;
     private Runnable busOpener = () -> {};
     private volatile @Nullable Running running;
     private Consumer<CommandBus> beforeVerticles = _ -> {};
@@ -99,8 +101,8 @@ public final class RoleProcess {
     }
 
     /** @param events whether to tell on standard output what happens, one JSON object a line */
-    public RoleProcess(Profile profile, Role role, String software, boolean events) {
-        this(profile, new Parts.OfRole(role), software, events);
+    public RoleProcess(Environment environment, Profile profile, Role role, String software, boolean events) {
+        this(environment, profile, new Parts.OfRole(role), software, events);
     }
 
     /**
@@ -110,18 +112,20 @@ public final class RoleProcess {
      * @param listener gets the bus before anything happens on it
      */
     public static RoleProcess ofMachine(
+            Environment environment,
             Profile profile,
             String software,
             SwarmBook book,
             Consumer<RoleProcess> beforeApi,
             Consumer<CommandBus> listener) {
-        var machine = new RoleProcess(profile, new Parts.OfMachine(book), software, false);
+        var machine = new RoleProcess(environment, profile, new Parts.OfMachine(book), software, false);
         machine.beforeApi = beforeApi;
         machine.beforeVerticles = listener;
         return machine;
     }
 
-    private RoleProcess(Profile profile, Parts parts, String software, boolean events) {
+    private RoleProcess(Environment environment, Profile profile, Parts parts, String software, boolean events) {
+        this.environment = environment;
         this.parts = parts;
         this.profile = profile;
         role = parts.role();
@@ -152,7 +156,7 @@ public final class RoleProcess {
 
     /** Starts it, and returns when it is up. It must be closed also if that fails. */
     public void begin() throws IOException, InterruptedException {
-        Runtime.getRuntime().addShutdownHook(atExit);
+        atExit = environment.lifetime().atExit("drain", this::stop);
         start();
     }
 
@@ -168,13 +172,9 @@ public final class RoleProcess {
         }
     }
 
-    public void close() throws InterruptedException {
-        try {
-            Runtime.getRuntime().removeShutdownHook(atExit);
-            stop();
-        } catch (IllegalStateException shuttingDown) {
-            atExit.join();
-        }
+    public void close() {
+        atExit.cancel();
+        stop();
     }
 
     public OwnCoordinators coordinators() {
@@ -280,10 +280,10 @@ public final class RoleProcess {
     private void watchStandardInput() {
         try {
             while (true) {
-                int c = System.in.read();
+                int c = environment.in().read();
                 if (c < 0) {
                     inHaste = true; // The parent process is gone.
-                    ProcessEnd.exit(0);
+                    environment.lifetime().exit(0);
                 }
                 if (c == 'd') {
                     return; // detach
@@ -291,7 +291,7 @@ public final class RoleProcess {
             }
         } catch (IOException closed) {
             inHaste = true;
-            ProcessEnd.exit(0);
+            environment.lifetime().exit(0);
         }
     }
 
@@ -311,7 +311,7 @@ public final class RoleProcess {
         Files.createDirectories(directory);
         Identity identity = Identity.loadOrCreate(directory.resolve("identity.pem"));
         if (role != Role.RENDEZVOUS) {
-            tracer = Tracer.open(profile, role, identity.nodeId(), software, System.getenv());
+            tracer = Tracer.open(profile, role, identity.nodeId(), software, environment.variables());
         }
         BlockHashers.Choice hashing = BlockHashers.choice();
         LOG.info("[HASH] SHA-256 of blocks by {} ({})", hashing.hasher().name(), hashing.reason());
@@ -345,8 +345,8 @@ public final class RoleProcess {
                 && welcome != null
                 && !welcome.secretProof().equals(Hash256.ZERO)) {
             // A swarm with invitations has admitted this role by the local secret. It must not be a way in for others.
-            secret = LocalSecret.ofUser().find();
-            secretFile = LocalSecret.ofUser().file();
+            secret = environment.localSecret().find();
+            secretFile = environment.localSecret().file();
         }
         Running now = connect(identity, secret, addresses, welcome);
         QuicEndpoint quic = now.peers();
@@ -363,7 +363,7 @@ public final class RoleProcess {
         } catch (IOException full) {
             LOG.warn("commands such as shoal status will not find this process: {}", full.getMessage());
         }
-        Events told = new Events(System.out);
+        Events told = new Events(environment.out());
         if (events) {
             told.listenTo(bus);
         }
@@ -389,8 +389,9 @@ public final class RoleProcess {
                 ? OwnTracker.start(quic.vertx(), profile, keys)
                 : null;
         tracker = own;
-        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, parts, table, own, tracer);
-        var coordinating = new OwnCoordinators(now, tracer);
+        var verticles = new RoleVerticles(
+                environment, profile, role, software, quic, bus, opened, host, parts, table, own, tracer);
+        var coordinating = new OwnCoordinators(environment, now, tracer);
         coordinators = coordinating;
         verticles.all(aroundComputing.apply(quic), aroundKernels).forEach(now::deploy);
         if (role == Role.COORDINATOR) {
@@ -443,7 +444,13 @@ public final class RoleProcess {
             throws IOException {
         OwnAddresses.Choice own = !parts.isMachine() && addresses.joinsBus(welcome) ? addresses.choose(welcome) : null;
         var started = new ProcessBus(
-                profile, role, identity.nodeId(), secret, own, welcome == null ? List.of() : welcome.busMembers());
+                environment,
+                profile,
+                role,
+                identity.nodeId(),
+                secret,
+                own,
+                welcome == null ? List.of() : welcome.busMembers());
         processBus = started;
         CommandBus bus = CommandBus.install(started.vertx());
         QuicEndpoint quic = await(QuicEndpoint.open(
@@ -469,7 +476,8 @@ public final class RoleProcess {
                 secret,
                 software,
                 QuicEndpoint.PROTOCOL,
-                parts.admission());
+                parts.admission(),
+                environment.localSecret());
     }
 
     private @Nullable ClusterSecret secret() throws IOException {
@@ -512,8 +520,8 @@ public final class RoleProcess {
         if (host == null || !parts.handsOver() || inHaste || profile.cluster().drainSeconds() == 0) {
             return;
         }
-        Signals.on("TERM", () -> Runtime.getRuntime().halt(TERMINATED));
-        Signals.on("INT", () -> Runtime.getRuntime().halt(TERMINATED));
+        environment.lifetime().onSignal("TERM", () -> environment.lifetime().halt(TERMINATED));
+        environment.lifetime().onSignal("INT", () -> environment.lifetime().halt(TERMINATED));
         if (holdsLayers()) {
             LOG.info("handing over before it leaves; a second signal ends it at once");
         }

@@ -25,6 +25,7 @@ import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.dht.SavedTable;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.group.GroupHost;
 import shoal.verticles.group.GroupVerticle;
@@ -63,6 +64,7 @@ import shoal.verticles.wake.WakeVerticle;
  *
  */
 record RoleVerticles(
+        Environment environment,
         Profile profile,
         Role role,
         String software,
@@ -109,9 +111,9 @@ record RoleVerticles(
         }
         if (stages != null) {
             stages.guardBy(files.integrity()::findOverwritten);
-            all.add(new PrefixVerticle(computing, bus, profile, files));
+            all.add(new PrefixVerticle(environment, computing, bus, profile, files));
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages).tracedBy(tracer)));
-            all.add(new ShardLoaderVerticle(quic, bus, profile, files, stages.experts()));
+            all.add(new ShardLoaderVerticle(environment, quic, bus, profile, files, stages.experts()));
             all.add(new GroupVerticle(
                     quic, bus, profile, files, new GroupHost(stages.kernels(), stages::findOpen, stages::helped)));
             all.add(new ProjectorVerticle(computing, bus, profile, files));
@@ -122,7 +124,7 @@ record RoleVerticles(
         BooleanSupplier inUse = () -> false;
         if (parts.isMachine() && stages != null && profile.compute().givesWay()) {
             var courtesy = new CourtesyVerticle(
-                    quic.nodeId(), bus, files, profile.compute().threadCount(), () -> !stages.isIdle());
+                    environment, quic.nodeId(), bus, files, profile.compute().threadCount(), () -> !stages.isIdle());
             all.add(courtesy);
             inUse = courtesy::isInUse;
         }
@@ -143,10 +145,12 @@ record RoleVerticles(
         List<TorrentLink> links = profile.links();
         var all = new ArrayList<Deployable>();
         if (role != Role.RENDEZVOUS || !links.isEmpty()) {
-            all.add(new PieceFetcherVerticle(quic, files, bus, profile, profile.bootstrapEndpoints()).alsoFrom(links));
+            all.add(new PieceFetcherVerticle(environment, quic, files, bus, profile, profile.bootstrapEndpoints())
+                    .alsoFrom(links));
         }
         if (!links.isEmpty() || profile.torrent().isPublic() || tracker != null) {
-            all.add(new TorrentVerticle(files, bus, profile, tracker == null ? List.of() : tracker.forSeeder())
+            all.add(new TorrentVerticle(
+                            environment, files, bus, profile, tracker == null ? List.of() : tracker.forSeeder())
                     .publishingOnly(parts.published())
                     .generatingWith(new SwarmGenerator(quic, bus, profile)));
         }
@@ -166,7 +170,7 @@ record RoleVerticles(
     @Nullable ApiVerticle api(OwnCoordinators own, ServerKeys keys) {
         return !parts.servesApi() || !profile.api().enabled()
                 ? null
-                : new ApiVerticle(quic, bus, profile, apiKey())
+                : new ApiVerticle(environment, quic, bus, profile, apiKey())
                         .withRoster(parts.isMachine())
                         .copyingFrom(
                                 files,

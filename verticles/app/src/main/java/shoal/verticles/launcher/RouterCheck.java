@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.JoinCheck.Finding;
@@ -26,15 +27,18 @@ public final class RouterCheck {
     private RouterCheck() {}
 
     /** Blocks for a few seconds. */
-    public static List<Finding> run(Profile profile, Endpoint relay, String software) throws IOException {
+    public static List<Finding> run(Environment environment, Profile profile, Endpoint relay, String software)
+            throws IOException {
         String file = profile.cluster().secretFile();
         ClusterSecret secret = file == null ? null : ClusterSecret.read(Path.of(file));
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1).setPreferNativeTransport(true));
         try {
             // The node's own port, where it is free, shows whether a forwarding of it works.
             Endpoint own = profile.quic().isLoopback() ? null : profile.quic().bind();
-            QuicEndpoint endpoint = QuicEndpoint.open(vertx, Identity.create(), settings(own, secret, software))
-                    .recover(_ -> QuicEndpoint.open(vertx, Identity.create(), settings(null, secret, software)))
+            QuicEndpoint endpoint = QuicEndpoint.open(
+                            vertx, Identity.create(), settings(environment, own, secret, software))
+                    .recover(_ ->
+                            QuicEndpoint.open(vertx, Identity.create(), settings(environment, null, secret, software)))
                     .await();
             try {
                 return findings(relay, endpoint.checkNetwork(relay).await());
@@ -47,8 +51,17 @@ public final class RouterCheck {
     }
 
     private static QuicEndpoint.Settings settings(
-            @Nullable Endpoint bind, @Nullable ClusterSecret secret, String software) {
-        return new QuicEndpoint.Settings(bind, List.of(), Role.CLIENT, "", secret, software, QuicEndpoint.PROTOCOL);
+            Environment environment, @Nullable Endpoint bind, @Nullable ClusterSecret secret, String software) {
+        return new QuicEndpoint.Settings(
+                bind,
+                List.of(),
+                Role.CLIENT,
+                "",
+                secret,
+                software,
+                QuicEndpoint.PROTOCOL,
+                null,
+                environment.localSecret());
     }
 
     static List<Finding> findings(Endpoint relay, NetworkFacts facts) {

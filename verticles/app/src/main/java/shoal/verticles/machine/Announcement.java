@@ -10,6 +10,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.wire.Frame;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.membership.SwarmBook;
 
@@ -19,9 +20,8 @@ final class Announcement {
 
     private final AtomicReference<@Nullable Closeable> entry = new AtomicReference<>();
 
-    Announcement() {
-        Runtime.getRuntime()
-                .addShutdownHook(Thread.ofPlatform().name("mDNS goodbye").unstarted(() -> close(entry.get())));
+    Announcement(Environment environment) {
+        environment.lifetime().atExit("mDNS goodbye", () -> close(entry.get()));
     }
 
     /** Replaces the one before. It blocks. */

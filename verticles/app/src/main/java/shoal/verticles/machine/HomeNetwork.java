@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.launcher.OwnAddresses;
@@ -31,11 +32,12 @@ public final class HomeNetwork {
      * Waits until the machine has the address that it is told to listen on, since a service may start before it has. One that listens on
      * all starts at once, and its {@link AddressWatch} finds the network when that comes.
      */
-    public static void await(MachineSettings settings, Duration timeout) throws IOException, InterruptedException {
+    public static void await(Environment environment, MachineSettings settings, Duration timeout)
+            throws IOException, InterruptedException {
         long until = System.nanoTime() + timeout.toNanos();
         for (boolean isFirst = true; !isUp(settings.profile()) && System.nanoTime() - until < 0; isFirst = false) {
             if (isFirst) {
-                System.out.println("waiting for the network");
+                environment.println("waiting for the network");
             }
             Thread.sleep(Duration.ofMillis(500));
         }
@@ -49,9 +51,9 @@ public final class HomeNetwork {
     }
 
     /** Without the permission, other machines would only seem to be off. */
-    public static void tellIfBarred(MachineSettings settings) throws IOException {
+    public static void tellIfBarred(Environment environment, MachineSettings settings) throws IOException {
         if (LocalNetworkPermission.isNeeded() && own(settings) != null && LocalNetworkPermission.isRefused()) {
-            System.out.println(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY);
+            environment.println(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY);
         }
     }
 

@@ -25,6 +25,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.coordinator.model.ModelOrigin;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
@@ -36,6 +37,7 @@ import shoal.verticles.quic.QuicEndpoint;
 final class MachineProcess implements AutoCloseable {
     private static final int MEMBER_RELAYS = 3;
 
+    private final Environment environment;
     private final MachineSettings settings;
     private final SwarmBook book;
     private final Profile shared;
@@ -44,7 +46,8 @@ final class MachineProcess implements AutoCloseable {
     private volatile @Nullable RoleProcess process;
     private volatile Consumer<String> pipelineListener = _ -> {};
 
-    MachineProcess(MachineSettings settings, SwarmBook book) throws IOException {
+    MachineProcess(Environment environment, MachineSettings settings, SwarmBook book) throws IOException {
+        this.environment = environment;
         this.settings = settings;
         this.book = book;
         shared = settings.profile();
@@ -66,6 +69,7 @@ final class MachineProcess implements AutoCloseable {
             Consumer<CommandBus> listener)
             throws IOException, InterruptedException {
         RoleProcess made = RoleProcess.ofMachine(
+                environment,
                 profile(Role.NODE, keys),
                 settings.software(),
                 book,
@@ -123,7 +127,7 @@ final class MachineProcess implements AutoCloseable {
     }
 
     private Profile profile(Role role, Consumer<ProfileReader> keys) throws IOException {
-        var reader = new ProfileReader().shipped(role.text());
+        var reader = environment.profileReader().shipped(role.text());
         settings.keys().accept(reader);
         reader.option("--listen-addr", "quic.host", shared.quic().host())
                 .set("quic.port=" + port)
@@ -238,12 +242,8 @@ final class MachineProcess implements AutoCloseable {
 
     @Override
     public void close() {
-        try {
-            if (process instanceof RoleProcess made) {
-                made.close();
-            }
-        } catch (InterruptedException interrupted) {
-            Thread.currentThread().interrupt();
+        if (process instanceof RoleProcess made) {
+            made.close();
         }
     }
 }

@@ -16,6 +16,7 @@ import shoal.codec.member.InvitationCode;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.ApiKey;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.SwarmBook;
@@ -28,28 +29,40 @@ import shoal.verticles.membership.SwarmBook;
  * @param profile of these keys alone; without one, the machine listens on all addresses
  */
 public record MachineSettings(
-        Path store, String software, String machineName, Consumer<ProfileReader> keys, Profile profile) {
+        Environment environment,
+        Path store,
+        String software,
+        String machineName,
+        Consumer<ProfileReader> keys,
+        Profile profile) {
     private static final int FIRST_NODE_PORT = 52_000;
     private static final int NODE_PORTS = 8_000;
     private static final int TRIES = 100;
 
     /** @throws ProfileException for a key that the schema refuses */
-    public MachineSettings(Path store, String software, String machineName, Consumer<ProfileReader> keys) {
-        this(store, software, machineName, keys, reader(keys).read());
+    public MachineSettings(
+            Environment environment, Path store, String software, String machineName, Consumer<ProfileReader> keys) {
+        this(
+                environment,
+                store,
+                software,
+                machineName,
+                keys,
+                reader(environment, keys).read());
     }
 
     public MachineSettings named(String name) {
-        return new MachineSettings(store, software, name, keys, profile);
+        return new MachineSettings(environment, store, software, name, keys, profile);
     }
 
     /** Those of the user's keys that the owner signs for the whole swarm. */
     public Map<String, String> ofSwarm() {
-        return SettingScope.forCharter(reader(keys));
+        return SettingScope.forCharter(reader(environment, keys));
     }
 
     /** The keys of a user who has chosen nothing. */
-    public static ProfileReader defaults() {
-        return new ProfileReader().set("quic.host=0.0.0.0").set("quic.port=" + InvitationCode.USUAL_PORT);
+    public static ProfileReader defaults(Environment environment) {
+        return environment.profileReader().set("quic.host=0.0.0.0").set("quic.port=" + InvitationCode.USUAL_PORT);
     }
 
     /** @throws ProfileException for a value with which the machine would not start, whatever its network is then */
@@ -71,15 +84,15 @@ public record MachineSettings(
 
     /** Values that the machine starts with, and that are hardly what their user meant. */
     public List<String> doubts() {
-        ProfileReader reader = reader(keys);
+        ProfileReader reader = reader(environment, keys);
         return SettingNames.COMMON.stream()
                 .map(each -> ProfileReader.missingUnit(each.getValue(), reader.value(each.getValue())))
                 .filter(doubt -> !doubt.isEmpty())
                 .toList();
     }
 
-    private static ProfileReader reader(Consumer<ProfileReader> keys) {
-        ProfileReader reader = defaults();
+    private static ProfileReader reader(Environment environment, Consumer<ProfileReader> keys) {
+        ProfileReader reader = defaults(environment);
         keys.accept(reader);
         return reader;
     }
@@ -87,7 +100,7 @@ public record MachineSettings(
     /** The same with torrent.public. */
     public MachineSettings inPublic() {
         return new MachineSettings(
-                store, software, machineName, keys.andThen(reader -> reader.set("torrent.public=true")));
+                environment, store, software, machineName, keys.andThen(reader -> reader.set("torrent.public=true")));
     }
 
     /** The store of the machine's files, where a link's model is fetched to. */
@@ -96,7 +109,7 @@ public record MachineSettings(
     }
 
     boolean isSet(String key) {
-        return reader(keys).isSet(key);
+        return reader(environment, keys).isSet(key);
     }
 
     /** @throws ProfileException if the swarm is private and this machine would announce its models */
@@ -131,6 +144,7 @@ public record MachineSettings(
     public MachineSettings withTracker(boolean wanted) {
         var chosen = wanted
                 ? new MachineSettings(
+                        environment,
                         store,
                         software,
                         machineName,

@@ -15,6 +15,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
@@ -24,6 +25,7 @@ import shoal.verticles.order.Reply;
 /** What {@code shoal join} runs: a machine that coordinates for as long as the roster lets this machine take over. */
 public final class MemberMachine implements AutoCloseable {
 
+    private final Environment environment;
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineProcess machine;
@@ -31,11 +33,12 @@ public final class MemberMachine implements AutoCloseable {
     private final Departure departure = new Departure();
     private final AddressWatch addresses;
 
-    public MemberMachine(MachineSettings settings, SwarmBook book) throws IOException {
+    public MemberMachine(Environment environment, MachineSettings settings, SwarmBook book) throws IOException {
+        this.environment = environment;
         this.settings = settings;
         this.book = book;
-        machine = new MachineProcess(settings, book);
-        addresses = new AddressWatch(settings, machine.withPage(new MemberReach(settings, book, machine)));
+        machine = new MachineProcess(environment, settings, book);
+        addresses = new AddressWatch(settings, machine.withPage(new MemberReach(environment, settings, book, machine)));
     }
 
     /**
@@ -66,13 +69,14 @@ public final class MemberMachine implements AutoCloseable {
         RoleProcess.Running node = process.running();
         var view = new SwarmView(node, book, machine.page(), settings.software());
         node.deploy(new ModelsVerticle(
+                environment,
                 node.peers(),
                 node.bus(),
                 node.profile(),
                 node.store(),
                 book,
                 StageHost.memoryBytes(node.profile().compute())));
-        node.deploy(new OrderDesk(node, book, view, departure, started));
+        node.deploy(new OrderDesk(environment, node, book, view, departure, started));
         addresses.start();
         return Blocking.await(view.pages());
     }

@@ -16,6 +16,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Member;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
@@ -34,11 +35,12 @@ final class MemberReach implements AddressWatch.Listener {
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineProcess machine;
-    private final Announcement announcement = new Announcement();
+    private final Announcement announcement;
     private int searches;
     private long nextSearchNanos = System.nanoTime() + SEARCHES.nanos(0);
 
-    MemberReach(MachineSettings settings, SwarmBook book, MachineProcess machine) {
+    MemberReach(Environment environment, MachineSettings settings, SwarmBook book, MachineProcess machine) {
+        announcement = new Announcement(environment);
         this.settings = settings;
         this.book = book;
         this.machine = machine;

@@ -19,6 +19,7 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.Administrator;
@@ -37,6 +38,7 @@ final class OrderDesk extends VerticleBase {
     /** The process ends with the membership, so the answer gets a head start. */
     private static final Duration LAST_ANSWER = Duration.ofMillis(300);
 
+    private final Environment environment;
     private final RoleProcess.Running node;
     private final SwarmBook book;
     private final SwarmView view;
@@ -45,7 +47,13 @@ final class OrderDesk extends VerticleBase {
 
     /** @param started completes once the console has said how the start went */
     OrderDesk(
-            RoleProcess.Running node, SwarmBook book, SwarmView view, Departure departure, CompletionStage<?> started) {
+            Environment environment,
+            RoleProcess.Running node,
+            SwarmBook book,
+            SwarmView view,
+            Departure departure,
+            CompletionStage<?> started) {
+        this.environment = environment;
         this.started = started;
         this.node = node;
         this.book = book;
@@ -96,7 +104,7 @@ final class OrderDesk extends VerticleBase {
             case Order.Setting(String key, JsonNode value) ->
                 vertx.executeBlocking(() -> new Reply.Setting(apply(key, value)));
             case Order.Variables() ->
-                Future.succeededFuture(new Reply.Variables(Variables.ofProcess().ofDownloads()));
+                Future.succeededFuture(new Reply.Variables(new Variables(environment.variables()).ofDownloads()));
         };
     }
 

@@ -12,6 +12,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Order;
@@ -30,13 +31,22 @@ public final class Orders implements AutoCloseable {
     private final Endpoint target;
 
     /** @throws IOException if nothing runs there */
-    public Orders(Path store, String software) throws IOException {
+    public Orders(Environment environment, Path store, String software) throws IOException {
         target = address(store);
         vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
         endpoint = Blocking.await(QuicEndpoint.open(
                 vertx,
                 SwarmBook.machineKey(store),
-                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, software, QuicEndpoint.PROTOCOL)));
+                new QuicEndpoint.Settings(
+                        null,
+                        List.of(),
+                        Role.CLIENT,
+                        "",
+                        null,
+                        software,
+                        QuicEndpoint.PROTOCOL,
+                        null,
+                        environment.localSecret())));
     }
 
     /** @throws IOException if nothing runs there */

@@ -22,6 +22,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.launcher.RoleProcess;
@@ -40,6 +41,7 @@ public final class OwnerMachine implements AutoCloseable {
     /** The coordinator gets this long to place layers here, before the rest of an arriving model is fetched. */
     private static final Duration LAYERS_FIRST = Duration.ofSeconds(3);
 
+    private final Environment environment;
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineProcess machine;
@@ -53,12 +55,14 @@ public final class OwnerMachine implements AutoCloseable {
     private List<ArrivingFile> arriving = List.of();
 
     /** @param restore mends a damaged model from where it came; it gets a thread of its own */
-    public OwnerMachine(MachineSettings settings, SwarmBook book, BiConsumer<Path, Metainfo> restore)
+    public OwnerMachine(
+            Environment environment, MachineSettings settings, SwarmBook book, BiConsumer<Path, Metainfo> restore)
             throws IOException {
+        this.environment = environment;
         this.restore = restore;
         this.settings = settings;
         this.book = book;
-        machine = new MachineProcess(settings, book);
+        machine = new MachineProcess(environment, settings, book);
     }
 
     /**
@@ -75,7 +79,7 @@ public final class OwnerMachine implements AutoCloseable {
             BiConsumer<ArrivingFile, Path> arrived,
             boolean mapsPort)
             throws IOException, InterruptedException {
-        reach = new OwnerReach(settings, book, machine, mapsPort);
+        reach = new OwnerReach(environment, settings, book, machine, mapsPort);
         var watch = new AddressWatch(settings, machine.withPage(reach));
         addresses = watch;
         List<Endpoint> inside = settings.addresses(machine.port());
@@ -121,6 +125,7 @@ public final class OwnerMachine implements AutoCloseable {
             node.deploy(new LinkVerticle(node.bus(), List.of(file.link()), completion));
         }
         node.deploy(new ModelsVerticle(
+                environment,
                 node.peers(),
                 node.bus(),
                 node.profile(),
@@ -128,7 +133,7 @@ public final class OwnerMachine implements AutoCloseable {
                 book,
                 StageHost.memoryBytes(node.profile().compute())));
         view = new SwarmView(node, book, page(), settings.software());
-        node.deploy(new OrderDesk(node, book, view, new Departure(), started));
+        node.deploy(new OrderDesk(environment, node, book, view, new Departure(), started));
     }
 
     private Stream<String> links(Predicate<String> ofModel) {

@@ -14,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.AddressScope;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.PortMapping;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.Administrator;
@@ -28,6 +29,7 @@ final class OwnerReach implements AddressWatch.Listener {
     /** After a power cut, the machine is usually up before the router's line. */
     private static final Backoff ASKING = Backoff.of(Duration.ofSeconds(10), Duration.ofMinutes(10));
 
+    private final Environment environment;
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineProcess machine;
@@ -35,12 +37,19 @@ final class OwnerReach implements AddressWatch.Listener {
     private final boolean mapsPort;
     private final CompletableFuture<String> router = new CompletableFuture<>();
     private volatile @Nullable PortMapping mapping;
-    private final Announcement announcement = new Announcement();
+    private final Announcement announcement;
     private boolean hasAnnounced;
     private int refusals;
     private long nextAskNanos = System.nanoTime();
 
-    OwnerReach(MachineSettings settings, SwarmBook book, MachineProcess machine, boolean mapsPort) {
+    OwnerReach(
+            Environment environment,
+            MachineSettings settings,
+            SwarmBook book,
+            MachineProcess machine,
+            boolean mapsPort) {
+        this.environment = environment;
+        announcement = new Announcement(environment);
         this.settings = settings;
         this.book = book;
         this.machine = machine;
@@ -93,8 +102,7 @@ final class OwnerReach implements AddressWatch.Listener {
             return String.valueOf(refused.getMessage());
         }
         mapping = opened;
-        Runtime.getRuntime()
-                .addShutdownHook(Thread.ofPlatform().name("port mapping").unstarted(opened::close));
+        environment.lifetime().atExit("port mapping", opened::close);
         opened.onChange(this::outsideChanged);
         publish();
         return "the router forwards UDP " + opened.outside() + " by " + opened.how();

@@ -15,6 +15,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
@@ -35,7 +36,9 @@ public final class Redemption {
      * @param standsBy whether this machine offers to take over from the owner's
      * @throws IOException with cause and remedy if the owner cannot be reached, or refuses
      */
-    public static SwarmBook redeem(InvitationCode code, boolean standsBy, MachineSettings settings) throws IOException {
+    public static SwarmBook redeem(
+            Environment environment, InvitationCode code, boolean standsBy, MachineSettings settings)
+            throws IOException {
         Identity key = SwarmBook.machineKey(settings.store());
         List<Endpoint> own = settings.addresses(settings.membersPort(key.nodeId()));
         long room = standsBy ? Math.max(1, settings.store().toFile().getUsableSpace()) : 0;
@@ -51,7 +54,15 @@ public final class Redemption {
                 vertx,
                 key,
                 new QuicEndpoint.Settings(
-                        null, List.of(), Role.CLIENT, "", null, settings.software(), QuicEndpoint.PROTOCOL)));
+                        null,
+                        List.of(),
+                        Role.CLIENT,
+                        "",
+                        null,
+                        settings.software(),
+                        QuicEndpoint.PROTOCOL,
+                        null,
+                        environment.localSecret())));
         try {
             awaitRelays(endpoint, code.relays());
             PeerConnection owner = connect(endpoint, code, settings);

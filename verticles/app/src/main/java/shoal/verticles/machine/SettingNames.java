@@ -3,6 +3,7 @@ package shoal.verticles.machine;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import shoal.verticles.config.Variable;
 
 /** The settings that most people want, by their short names, which {@code shoal config}, {@code --set} and variables take. */
 public final class SettingNames {
@@ -27,6 +28,7 @@ public final class SettingNames {
 
     /** Such as {@code SHOAL_MEMORY}. */
     public static String variable(String shortName) {
-        return "SHOAL_" + shortName.toUpperCase(Locale.ROOT).replace('-', '_');
+        return Variable.valueOf("SHOAL_" + shortName.toUpperCase(Locale.ROOT).replace('-', '_'))
+                .name();
     }
 }

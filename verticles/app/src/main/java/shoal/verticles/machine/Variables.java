@@ -14,33 +14,24 @@ import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.Variable;
 
 /** What the environment says to a machine: Shoal's own settings, those of Ollama that it takes, and what a service must be given. */
-public record Variables(Map<String, String> environment) {
+public record Variables(Map<String, String> values) {
     private static final Map<String, String> OF_OLLAMA = Map.of(
-            "OLLAMA_KEEP_ALIVE", "api.keepAliveSeconds",
-            "OLLAMA_CONTEXT_LENGTH", "compute.contextLength",
-            "OLLAMA_KV_CACHE_TYPE", "compute.cache");
+            Variable.OLLAMA_KEEP_ALIVE.name(), "api.keepAliveSeconds",
+            Variable.OLLAMA_CONTEXT_LENGTH.name(), "compute.contextLength",
+            Variable.OLLAMA_KV_CACHE_TYPE.name(), "compute.cache");
 
     /** These open a server to others, which takes a step of Shoal's user. And Ollama may itself be listening there. */
     private static final Map<String, String> INSTEAD =
             Map.of("OLLAMA_HOST", "api.host and api.port", "OLLAMA_ORIGINS", "api.origins");
 
-    private static final Pattern OF_DOWNLOADS = Pattern.compile(
-            "HF_(HOME|ENDPOINT|TOKEN|TOKEN_PATH|(HUB|ASSETS)_CACHE|HUB_(OFFLINE|DISABLE_IMPLICIT_TOKEN|(ETAG|DOWNLOAD)_TIMEOUT))"
-                    + "|HUGGINGFACE_(HUB|ASSETS)_CACHE|HUGGING_FACE_HUB_TOKEN|TRANSFORMERS_OFFLINE|XDG_CACHE_HOME|OLLAMA_MODELS|LLAMA_CACHE"
-                    + "|NETRC|SSL_CERT_(FILE|DIR)|(CURL|REQUESTS)_CA_BUNDLE|(?i:(https?|all|no)_proxy)");
-    private static final Pattern OTHERS = Pattern.compile(
-            "SHOAL_(STORE|GGML|CUBLAS|NVRTC|OPENCL)|GGML_\\w+|OTEL_\\w+|(CUDA|HIP|ROCR)_VISIBLE_DEVICES|HSA_OVERRIDE_GFX_VERSION");
     private static final Pattern SECRET =
             Pattern.compile("(?!HF_HUB_DISABLE).*(_TOKEN|_HEADERS|_KEY|_SECRET|_PASSWORD)");
 
-    public static Variables ofProcess() {
-        return new Variables(System.getenv());
-    }
-
     private String value(String variable) {
-        return environment.getOrDefault(variable, "").strip();
+        return values.getOrDefault(variable, "").strip();
     }
 
     /** Ollama's variables count where Shoal was told nothing, and Shoal's own win over the saved settings. */
@@ -96,7 +87,7 @@ public record Variables(Map<String, String> environment) {
     public List<String> notes(SavedSettings saved, boolean isOwner) {
         var taken = new ArrayList<String>();
         var unused = new ArrayList<String>();
-        for (String variable : new TreeSet<>(environment.keySet())) {
+        for (String variable : new TreeSet<>(values.keySet())) {
             if (variable.matches("OLLAMA_(?!MODELS$|NOHISTORY$).*")
                     && !value(variable).isEmpty()) {
                 String key = OF_OLLAMA.getOrDefault(variable, "");
@@ -134,8 +125,7 @@ public record Variables(Map<String, String> environment) {
 
     /** Those that change where and how a model is pulled. A secret's value is a hash, which can still be compared. */
     public SortedMap<String, String> ofDownloads() {
-        SortedMap<String, String> found =
-                select(name -> OF_DOWNLOADS.matcher(name).matches() && !name.matches(".*(_HUB|HF)_TOKEN"));
+        SortedMap<String, String> found = select(name -> Variable.useOf(name) == Variable.Use.DOWNLOADS);
         found.replaceAll((name, value) -> isSecret(name)
                 ? Hash256.sha256(value.getBytes(StandardCharsets.UTF_8)).toHex()
                 : value);
@@ -143,11 +133,7 @@ public record Variables(Map<String, String> environment) {
     }
 
     private boolean matters(String name) {
-        return OF_DOWNLOADS.matcher(name).matches()
-                || OTHERS.matcher(name).matches()
-                || OF_OLLAMA.containsKey(name)
-                || SettingNames.COMMON.stream()
-                        .anyMatch(each -> SettingNames.variable(each.getKey()).equals(name));
+        return Variable.useOf(name) != Variable.Use.SHELL;
     }
 
     private boolean isSecret(String name) {
@@ -155,7 +141,7 @@ public record Variables(Map<String, String> environment) {
     }
 
     private SortedMap<String, String> select(Predicate<String> names) {
-        var found = new TreeMap<>(environment);
+        var found = new TreeMap<>(values);
         found.keySet().removeIf(name -> !names.test(name) || value(name).isEmpty());
         return found;
     }

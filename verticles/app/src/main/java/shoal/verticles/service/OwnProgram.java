@@ -6,13 +6,15 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 
 /** The words that start this Shoal again, later and from any directory. */
 public final class OwnProgram {
     private OwnProgram() {}
 
     /** @throws IOException if this process runs from classes */
-    public static List<String> command() throws IOException {
+    public static List<String> command(Environment environment) throws IOException {
         String url = String.valueOf(OwnProgram.class.getResource("OwnProgram.class"));
         if (!url.startsWith("jar:file:")) {
             throw new IOException(
@@ -28,7 +30,7 @@ public final class OwnProgram {
                     jar.toString()); // java.exe would open a window.
         }
         // A package manager moves the jar with each version, and keeps the launcher's link.
-        for (String folder : System.getenv().getOrDefault("PATH", "").split(File.pathSeparator, -1)) {
+        for (String folder : Variable.PATH.in(environment.variables()).split(File.pathSeparator, -1)) {
             Path launcher = Path.of(folder, "shoal");
             if (launcher.isAbsolute() && Files.isExecutable(launcher) && isLauncherOf(jar, launcher.toRealPath())) {
                 return List.of(launcher.toString());

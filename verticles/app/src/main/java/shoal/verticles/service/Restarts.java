@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import shoal.codec.base.Backoff;
+import shoal.verticles.config.Variable;
 
 /**
  * Starts a machine again after a failure, in the first of the two JVMs that Shoal has on Windows. The Task Scheduler repeats only a task that
@@ -23,7 +24,7 @@ public final class Restarts {
     public static final String UNATTENDED = "--unattended";
 
     /** Is set for such a machine if a command has started it, and not the system. */
-    public static final String BY_COMMAND = "SHOAL_STARTED_BY_COMMAND";
+    public static final String BY_COMMAND = Variable.SHOAL_STARTED_BY_COMMAND.name();
 
     private static final String NOTE = "restarter.pid";
     private static final int WRONG_COMMAND_LINE = 2;
@@ -44,9 +45,9 @@ public final class Restarts {
     private Restarts() {}
 
     /** The store of the machine, if these are the arguments and the environment of a service. */
-    public static Optional<Path> storeOfService(List<String> arguments, Map<String, String> environment) {
+    public static Optional<Path> storeOfService(List<String> arguments, Map<String, String> variables) {
         int at = arguments.indexOf("--store") + 1;
-        return arguments.contains(UNATTENDED) && at > 0 && at < arguments.size() && !environment.containsKey(BY_COMMAND)
+        return arguments.contains(UNATTENDED) && at > 0 && at < arguments.size() && !variables.containsKey(BY_COMMAND)
                 ? Optional.of(Path.of(arguments.get(at)))
                 : Optional.empty();
     }

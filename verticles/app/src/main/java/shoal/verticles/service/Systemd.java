@@ -8,14 +8,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import shoal.verticles.config.Variable;
 
 /** A unit of the user's own systemd (systemd.service(5)). Such a unit cannot wait for the network, so Shoal does that itself. */
 final class Systemd extends UserService {
     private static final String UNIT = "shoal.service";
 
-    Systemd(Path home, Map<String, String> environment) {
+    Systemd(Path home, Map<String, String> variables) {
         super(
-                folder(home, environment.getOrDefault("XDG_CONFIG_HOME", ""))
+                folder(home, Variable.XDG_CONFIG_HOME.in(variables))
                         .resolve("systemd/user")
                         .resolve(UNIT),
                 StandardCharsets.UTF_8);

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.bridge.library.Windows;
+import shoal.verticles.config.Variable;
 
 /** A logon task of Windows. By default a task would stop on battery and after three days, and run below normal priority. */
 final class TaskScheduler extends UserService {
@@ -19,10 +20,10 @@ final class TaskScheduler extends UserService {
     private final String user;
     private final String task;
 
-    TaskScheduler(Path home, Map<String, String> environment) {
+    TaskScheduler(Path home, Map<String, String> variables) {
         super(home.resolve("AppData/Local/Shoal/task.xml"), StandardCharsets.UTF_16LE);
-        String name = environment.getOrDefault("USERNAME", "");
-        user = environment.getOrDefault("USERDOMAIN", ".") + "\\" + name;
+        String name = Variable.USERNAME.in(variables);
+        user = variables.getOrDefault(Variable.USERDOMAIN.name(), ".") + "\\" + name;
         task = "Shoal for " + name; // All users' tasks share one folder.
     }
 

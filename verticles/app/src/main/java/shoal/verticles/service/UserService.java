@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.stream.Collectors;
-import shoal.verticles.config.Home;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.environment.Environment;
 
 /**
  * What an operating system starts for a user by itself. Each system starts Shoal again after a failure, and not after an exit with 0, so
@@ -35,12 +35,12 @@ public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler
     }
 
     /** @throws ProfileException if the user has no home directory */
-    public static UserService ofSystem() {
+    public static UserService ofSystem(Environment environment) {
         String system = System.getProperty("os.name", "");
-        Path home = Home.path("~");
+        Path home = environment.path("~");
         return system.startsWith("Windows")
-                ? new TaskScheduler(home, System.getenv())
-                : system.startsWith("Mac") ? new Launchd(home) : new Systemd(home, System.getenv());
+                ? new TaskScheduler(home, environment.variables())
+                : system.startsWith("Mac") ? new Launchd(home) : new Systemd(home, environment.variables());
     }
 
     /** The variables that a task of Windows has given its JVM. */

@@ -23,6 +23,7 @@ import shoal.codec.serving.Users;
 import shoal.codec.wire.Role;
 import shoal.verticles.TinyModels;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.AsUser;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
@@ -53,7 +54,7 @@ final class ImageRoutesTest {
             exchange.close();
         });
         web.start();
-        swarm = new LocalSwarm(directory, "test");
+        swarm = new LocalSwarm(Environment.ofProcess(), directory, "test");
         Consumer<ProfileReader> apart = reader -> Stream.of(
                         "cluster.name=pictures",
                         "cluster.port=16301",

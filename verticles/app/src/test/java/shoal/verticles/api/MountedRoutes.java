@@ -5,6 +5,7 @@ import java.util.List;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -21,6 +22,7 @@ public final class MountedRoutes {
             QuicEndpoint peers =
                     QuicEndpoint.open(vertx, Identity.create(), settings).await();
             var server = new ApiVerticle(
+                    Environment.ofProcess(),
                     peers,
                     CommandBus.install(vertx),
                     new ProfileReader().set("api.port=0").read(),

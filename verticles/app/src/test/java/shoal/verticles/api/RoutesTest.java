@@ -37,6 +37,7 @@ import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
 import tools.jackson.databind.JsonNode;
@@ -62,7 +63,7 @@ final class RoutesTest {
         writeModel(seeds.resolve("Stories-Q8_0.gguf"), TEMPLATE);
         writeModel(seeds.resolve("other.gguf"), TEMPLATE + "{# other #}");
         http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-        swarm = new LocalSwarm(directory, "test");
+        swarm = new LocalSwarm(Environment.ofProcess(), directory, "test");
         Consumer<ProfileReader> apart = reader -> Stream.of(
                         "cluster.name=routes",
                         "cluster.port=15801",

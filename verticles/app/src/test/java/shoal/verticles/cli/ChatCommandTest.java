@@ -39,6 +39,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -94,7 +95,7 @@ class ChatCommandTest {
             for (String arg : args) {
                 all.add(arg.replace("G/", given + "/"));
             }
-            exit = Main.run(all.toArray(String[]::new));
+            exit = Main.run(Environment.ofProcess(), all.toArray(String[]::new));
         } finally {
             System.setIn(realIn);
             System.setOut(realOut);

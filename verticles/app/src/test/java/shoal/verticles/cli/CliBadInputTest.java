@@ -31,6 +31,7 @@ import shoal.bridge.kernel.KernelProvider;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.verticles.cli.swarm.DoctorCommand;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** What a user gets wrong costs one line that names cause and remedy, an exit code, and nothing else. */
@@ -309,7 +310,7 @@ final class CliBadInputTest {
         System.setOut(new PrintStream(said, true, StandardCharsets.UTF_8));
         System.setErr(new PrintStream(complained, true, StandardCharsets.UTF_8));
         try {
-            exit = Main.run(commandLine.split(" +"));
+            exit = Main.run(Environment.ofProcess(), commandLine.split(" +"));
         } finally {
             System.setOut(before);
             System.setErr(beforeErrors);

@@ -20,6 +20,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -110,7 +111,7 @@ class ConvertCommandTest {
         Consumer<PrintStream> redirect = exitCode == 0 ? System::setOut : System::setErr;
         redirect.accept(new PrintStream(printed, true, StandardCharsets.UTF_8));
         try {
-            assertEquals(exitCode, Main.run(arguments));
+            assertEquals(exitCode, Main.run(Environment.ofProcess(), arguments));
         } finally {
             redirect.accept(before);
         }

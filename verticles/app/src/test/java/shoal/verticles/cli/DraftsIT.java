@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.node.ObjectNode;
 
 /** A trained model over two machines drafts with default settings, and says what it says without drafts. */
@@ -108,7 +109,7 @@ class DraftsIT {
 
     private static Path converted(String type) throws IOException {
         PublishedModels.require(PublishedModels.SMOL + ":" + type);
-        return Models.resolve(PublishedModels.SMOL + ":" + type);
+        return Models.resolve(PublishedModels.SMOL + ":" + type, Environment.ofProcess());
     }
 
     private Program.Running start(Program program, String name, String... words) {

@@ -27,6 +27,7 @@ import shoal.bridge.kernel.ggml.Ggml;
 import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -77,7 +78,7 @@ class GgmlIT {
                 "desk",
                 "ggml:CPU",
                 "up",
-                Models.resolve(name).toString(),
+                Models.resolve(name, Environment.ofProcess()).toString(),
                 "--set=coordinator.nodes=2",
                 Program.WITHOUT_DRAFTS);
         var laptop = machine(
@@ -128,7 +129,8 @@ class GgmlIT {
                 "desk",
                 TWIN,
                 "up",
-                Models.resolve(PublishedModels.SMOL + ":Q8_0").toString(),
+                Models.resolve(PublishedModels.SMOL + ":Q8_0", Environment.ofProcess())
+                        .toString(),
                 "--set=coordinator.placedFor=0",
                 Program.WITHOUT_DRAFTS);
         try (var api = new Streams(JoinIT.api(desk), 40).about(COUNT)) {
@@ -220,7 +222,8 @@ class GgmlIT {
                 "alone",
                 TWIN,
                 "up",
-                Models.resolve(PublishedModels.SMOL + ":Q8_0").toString(),
+                Models.resolve(PublishedModels.SMOL + ":Q8_0", Environment.ofProcess())
+                        .toString(),
                 Program.WITHOUT_DRAFTS);
         try (var api = new Streams(JoinIT.api(alone), 100).about(COUNT);
                 var brief = new Streams(JoinIT.api(alone), 4).about(COUNT)) {

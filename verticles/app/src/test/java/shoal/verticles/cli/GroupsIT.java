@@ -24,6 +24,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** Members of a group are killed and frozen in the middle of answers, and packets are lost. No answer changes. */
@@ -61,7 +62,7 @@ final class GroupsIT {
     /** @param midway runs at the tenth token */
     private static List<Integer> ask(Endpoint coordinator, Runnable midway) throws Exception {
         var heard = new AtomicInteger();
-        try (var client = new GenerateClient(null, "test")) {
+        try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             return client.generate(
                             List.of(coordinator),
                             new Frame.Generate("Once upon a time", TOKENS, Sampling.GREEDY),

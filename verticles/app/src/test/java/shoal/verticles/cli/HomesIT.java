@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 
 /** Two homes behind routers and a public relay, in network namespaces, with a published model. */
 @Tag("deep")
@@ -110,7 +111,8 @@ final class HomesIT {
                 "ha",
                 Program.command(
                         "up",
-                        Models.resolve(PublishedModels.SMOL).toString(),
+                        Models.resolve(PublishedModels.SMOL, Environment.ofProcess())
+                                .toString(),
                         "--relay",
                         RELAY,
                         "--name",

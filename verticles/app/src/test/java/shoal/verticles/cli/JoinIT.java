@@ -22,6 +22,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.order.Order;
 import tools.jackson.databind.JsonNode;
@@ -140,7 +141,7 @@ final class JoinIT {
                             "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby +this machine.*attic – kitchen +direct .*"),
                     status);
 
-            try (var orders = new Orders(kitchen.home.resolve("models_cache/up"), "a test")) {
+            try (var orders = new Orders(Environment.ofProcess(), kitchen.home.resolve("models_cache/up"), "a test")) {
                 orders.give(new Order.Status());
                 Streams.UnderWay answers = atKitchen.begin(2);
                 answers.awaitAll();

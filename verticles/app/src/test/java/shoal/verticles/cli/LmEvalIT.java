@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** lm-eval scores a published model on two nodes as it scores the same model in transformers. */
@@ -33,7 +34,7 @@ final class LmEvalIT {
         String hubModel = PublishedModels.SMOL.substring("hf.co/".length());
         Path results = directory.resolve("results.json");
         try (var program = new Program(directory)) {
-            Path seeds = program.seeds(Models.resolve(PublishedModels.SMOL), 2);
+            Path seeds = program.seeds(Models.resolve(PublishedModels.SMOL, Environment.ofProcess()), 2);
             var rendezvous = program.role("rendezvous", "rendezvous", "--port=0", "--seed-dir=" + seeds);
             String joining = "--bootstrap=" + rendezvous.awaitReady();
             var coordinator =

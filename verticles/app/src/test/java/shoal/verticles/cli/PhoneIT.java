@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.common.TerminalQrTest;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.Namespaces;
 
 /** Chromium at a phone's size, with its own network, Avahi and certificate checks, uses a swarm of three machines. */
@@ -38,7 +39,7 @@ final class PhoneIT {
         PublishedModels.requireSmol();
         try (var made = new Home(directory, Program.launcher(), PHONE)) {
             home = made;
-            moveIn(Models.resolve(PublishedModels.SMOL));
+            moveIn(Models.resolve(PublishedModels.SMOL, Environment.ofProcess()));
             assertEquals("000", status("http://192.168.7.2:8080/", ""), "it is closed without people");
 
             Program.Running adding = home.inTerminal("desk", "people", "add", "Ann");

@@ -14,9 +14,11 @@ import java.util.concurrent.TimeUnit;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.swarm.SwarmChecks;
 import shoal.verticles.client.SwarmProbe;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -122,7 +124,7 @@ final class PlanAndProofChecks {
     /** A coordinator that tells what is not so. */
     private static void inventions(JsonNode proof, String bootstrap) {
         var first = List.of(Endpoint.parse(bootstrap));
-        try (var probe = new SwarmProbe(null, "a test")) {
+        try (var probe = new SwarmProbe(Environment.ofProcess(), null, "a test")) {
             assertEquals(List.of(), wrong(probe, first, proof));
             ObjectNode noFile = (ObjectNode) proof.deepCopy();
             ((ObjectNode) noFile.path("files").get(1)).put("pieces_root", "ab".repeat(32));
@@ -145,8 +147,9 @@ final class PlanAndProofChecks {
     }
 
     private JsonNode proof() throws IOException, InterruptedException {
-        var door = new CoordinatorHttp();
-        var spec = CommandSpec.create().addMixin("door", CommandSpec.forAnnotatedObject(door));
+        var door = new CoordinatorHttp(Environment.ofProcess());
+        var spec = CommandSpec.create()
+                .addMixin("door", CommandSpec.forAnnotatedObject(door, new CommandFactory(Environment.ofProcess())));
         new CommandLine(spec).parseArgs("--at", base);
         return door.page()
                 .post(

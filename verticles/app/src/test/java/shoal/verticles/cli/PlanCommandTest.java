@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.TinyModels;
-import shoal.verticles.config.Home;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -47,7 +47,7 @@ class PlanCommandTest {
     }
 
     private static int run(String... arguments) {
-        return Main.run(arguments);
+        return Main.run(Environment.ofProcess(), arguments);
     }
 
     private Path nodes(String json) throws IOException {
@@ -171,7 +171,7 @@ class PlanCommandTest {
         String clean = out.toString(StandardCharsets.UTF_8);
         out.reset();
         Files.writeString(file, "\uFEFF" + Files.readString(file).replace("\n", "\r\n"), StandardCharsets.UTF_16LE);
-        Path home = Home.path("~").toRealPath();
+        Path home = Environment.ofProcess().path("~").toRealPath();
         assertEquals(
                 0,
                 run("plan", "~/" + home.relativize(Path.of(MODEL).toRealPath()), "--nodes=~/" + home.relativize(file)),

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import java.util.zip.ZipFile;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.web.HttpStatusException;
 import tools.jackson.databind.JsonNode;
@@ -41,14 +42,14 @@ final class PublishedModels {
 
     static Path smol() throws IOException {
         requireSmol();
-        return Models.resolve(SMOL);
+        return Models.resolve(SMOL, Environment.ofProcess());
     }
 
     /** SmolLM2 in Q8_0, which costs half as much to copy, to hash and to run, for tests that compare no tokens with transformers'. */
     static Path smallSmol() throws IOException {
         if (smallSmol == null) {
             require(SMOL + ":Q8_0");
-            smallSmol = Models.resolve(SMOL + ":Q8_0");
+            smallSmol = Models.resolve(SMOL + ":Q8_0", Environment.ofProcess());
         }
         return smallSmol;
     }
@@ -73,7 +74,7 @@ final class PublishedModels {
                     .join();
         }
         try {
-            Models.resolve(name);
+            Models.resolve(name, Environment.ofProcess());
         } catch (IOException failure) {
             // A mirror that does not carry the model refuses with a status.
             assumeTrue(

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.HubUnavailableException;
 import tools.jackson.databind.JsonNode;
@@ -90,7 +91,7 @@ final class PublishedModelsIT {
         try {
             assertEquals(
                     Objects.requireNonNull(Catalogue.find(name)).size(),
-                    Models.preview(name, System.getenv()).size(),
+                    Models.preview(name, Environment.ofProcess()).size(),
                     1e5);
         } catch (HubUnavailableException away) {
             Assumptions.abort(away.getMessage());

@@ -21,6 +21,7 @@ import shoal.library.Options;
 import shoal.library.Shoal;
 import shoal.library.TestModels;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** One {@code shoal up} serves two trained models by their names. Every test that only asks them shares it. */
@@ -43,8 +44,8 @@ final class PublishedSwarmIT {
         program = new Program(directory);
         PublishedModels.requireSmol();
         PublishedModels.require("hf.co/" + MINI_LM);
-        smol = Models.resolve(PublishedModels.SMOL);
-        embedder = Models.resolve("hf.co/" + MINI_LM);
+        smol = Models.resolve(PublishedModels.SMOL, Environment.ofProcess());
+        embedder = Models.resolve("hf.co/" + MINI_LM, Environment.ofProcess());
         var up = program.start(
                 "up",
                 "up",

@@ -48,6 +48,7 @@ import shoal.verticles.hub.LocalHub;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.SmallCheckpoint;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.membership.ModelBook;
 import tools.jackson.databind.JsonNode;
 
@@ -295,7 +296,14 @@ final class PullIT {
 
             Path own = Files.copy(Program.MODEL, directory.resolve("own.gguf"));
             expect(403, "shoal pull PATH", desk, "pull", "{'model':'" + own + "'}", LocalProof.HEADER, "guess");
-            expect(200, "\"success\"", desk, "pull", "{'model':'" + own + "'}", LocalProof.HEADER, LocalProof.value());
+            expect(
+                    200,
+                    "\"success\"",
+                    desk,
+                    "pull",
+                    "{'model':'" + own + "'}",
+                    LocalProof.HEADER,
+                    LocalProof.value(LocalSecret.ofUser()));
 
             byte[] model = variant(1);
             hub.files.putAll(SmallCheckpoint.files(1));

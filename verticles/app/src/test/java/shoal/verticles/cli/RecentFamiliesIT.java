@@ -36,6 +36,7 @@ import shoal.codec.wire.Sampling;
 import shoal.verticles.TinyModels;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.store.ModelSplitter;
@@ -134,7 +135,7 @@ final class RecentFamiliesIT {
         for (JsonNode model : models) {
             String name = model.path("name").asString();
             RoleProcess coordinator = coordinatorHere(name);
-            try (var client = new GenerateClient(null, "test")) {
+            try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
                 coordinator.begin();
                 try (var api = new Streams(coordinator.api(), 0)) {
                     api.awaitHealth();
@@ -172,7 +173,7 @@ final class RecentFamiliesIT {
                 .set("bootstrap=" + bootstrap)
                 .set("coordinator.nodes=" + nodes.size())
                 .set("coordinator.model=" + model);
-        return new RoleProcess(profile.read(), Role.COORDINATOR, "test", false);
+        return new RoleProcess(Environment.ofProcess(), profile.read(), Role.COORDINATOR, "test", false);
     }
 
     @ParameterizedTest

@@ -9,6 +9,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import shoal.verticles.environment.Environment;
 
 class ShoalCommandTest {
     @Test
@@ -19,7 +20,7 @@ class ShoalCommandTest {
                 command.getKey()));
         assertEquals(
                 ShoalCommand.COMMANDS.size(),
-                Set.copyOf(ShoalCommand.line(new String[] {"--help"})
+                Set.copyOf(ShoalCommand.line(Environment.ofProcess(), new String[] {"--help"})
                                 .getSubcommands()
                                 .values())
                         .size());
@@ -29,12 +30,14 @@ class ShoalCommandTest {
     void aCommandThatIsNamedIsMadeAlone() {
         assertEquals(
                 Set.of("fetch"),
-                ShoalCommand.line(new String[] {"fetch", "it"}).getSubcommands().keySet());
+                ShoalCommand.line(Environment.ofProcess(), new String[] {"fetch", "it"})
+                        .getSubcommands()
+                        .keySet());
     }
 
     @Test
     void theHelpBeginsWithUpAndFitsAScreen() {
-        CommandLine shoal = ShoalCommand.line(new String[] {"--help"});
+        CommandLine shoal = ShoalCommand.line(Environment.ofProcess(), new String[] {"--help"});
         List<String> lines = shoal.getUsageMessage().lines().toList();
         assertTrue(lines.getFirst().startsWith("  shoal up "), lines::toString);
         assertTrue(lines.size() < 23, lines::toString);
@@ -47,7 +50,7 @@ class ShoalCommandTest {
 
     @Test
     void theFullHelpListsEveryCommandThatIsNotHidden() {
-        String help = ShoalCommand.fullHelp(ShoalCommand.line(new String[] {"--help-all"}));
+        String help = ShoalCommand.fullHelp(ShoalCommand.line(Environment.ofProcess(), new String[] {"--help-all"}));
         ShoalCommand.COMMANDS.forEach(command -> assertEquals(
                 !Objects.requireNonNull(command.getValue().getAnnotation(Command.class))
                         .hidden(),

@@ -20,6 +20,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.FrameType;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.MountedRoutes;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
@@ -36,7 +37,7 @@ class SurfaceTest {
 
     @Test
     void commandsAndOptions() throws IOException {
-        compare("commands.txt", words("shoal", ShoalCommand.line(new String[0])));
+        compare("commands.txt", words("shoal", ShoalCommand.line(Environment.ofProcess(), new String[0])));
     }
 
     @Test

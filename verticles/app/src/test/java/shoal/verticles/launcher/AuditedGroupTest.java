@@ -24,9 +24,11 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.swarm.VerifyCommand;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.JsonText;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.proof.ProofJson;
 import shoal.verticles.store.Rot;
 import shoal.verticles.store.ShardStore;
@@ -154,7 +156,7 @@ class AuditedGroupTest {
 
     private static String receipt(SmallSwarm swarm, int tokens, Runnable afterEight) throws IOException {
         var heard = new AtomicInteger();
-        try (var client = new GenerateClient(null, "test")) {
+        try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             client.askForReceipts();
             var request = new Frame.Generate("Once upon a time", tokens, WARM.withGrammar("root ::= [a-z ,.]{2000}"));
             return client.generate(List.of(swarm.address("coordinator")), request, _ -> {
@@ -167,8 +169,8 @@ class AuditedGroupTest {
     }
 
     private void verify(String json) throws Exception {
-        var command = new VerifyCommand();
-        new CommandLine(command)
+        var command = new VerifyCommand(Environment.ofProcess());
+        new CommandLine(command, new CommandFactory(Environment.ofProcess()))
                 .parseArgs(
                         Files.writeString(directory.resolve("proof.json"), json).toString(),
                         "--model",

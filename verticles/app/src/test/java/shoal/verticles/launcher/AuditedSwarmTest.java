@@ -38,9 +38,11 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.swarm.VerifyCommand;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.JsonText;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.proof.ProofJson;
 import tools.jackson.databind.node.ArrayNode;
@@ -264,7 +266,7 @@ class AuditedSwarmTest {
             String dies = stages.contains("other") ? "other" : "spare";
             var heard = new AtomicInteger();
             GenerateClient.Answer answer;
-            try (var client = new GenerateClient(null, "test")) {
+            try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
                 client.askForReceipts();
                 answer = client.generate(
                         List.of(swarm.address("coordinator")),
@@ -336,7 +338,7 @@ class AuditedSwarmTest {
         Map<NodeId, String> names =
                 Map.of(swarm.id("one"), "one", swarm.id("other"), "other", swarm.id("spare"), "spare");
         var stages = new ArrayList<String>();
-        try (var client = new GenerateClient(null, "test")) {
+        try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             client.generate(List.of(swarm.address("coordinator")), new Frame.Generate("A", 1, Sampling.GREEDY), _ -> {})
                     .stages()
                     .forEach(stage -> stages.add(names.get(stage.node())));
@@ -396,7 +398,7 @@ class AuditedSwarmTest {
     }
 
     private Path receipt(SmallSwarm swarm, Frame.Generate request) throws IOException {
-        try (var client = new GenerateClient(null, "test")) {
+        try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             client.askForReceipts();
             GenerateClient.Answer answer = client.generate(List.of(swarm.address("coordinator")), request, _ -> {});
             assertEquals(
@@ -409,8 +411,8 @@ class AuditedSwarmTest {
     }
 
     private static void verify(Path file, String... options) throws Exception {
-        var command = new VerifyCommand();
-        new CommandLine(command)
+        var command = new VerifyCommand(Environment.ofProcess());
+        new CommandLine(command, new CommandFactory(Environment.ofProcess()))
                 .parseArgs(Stream.concat(Stream.of(file.toString()), Stream.of(options))
                         .toArray(String[]::new));
         assertEquals(0, command.call());

@@ -26,6 +26,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
@@ -123,8 +124,8 @@ class BusReachTest {
 
     @Test
     void theDoctorTriesBothDirections() throws IOException {
-        List<JoinCheck.Finding> findings =
-                JoinCheck.run(profile, member(Role.RENDEZVOUS, shut).bound(), "test");
+        List<JoinCheck.Finding> findings = JoinCheck.run(
+                Environment.ofProcess(), profile, member(Role.RENDEZVOUS, shut).bound(), "test");
         assertEquals(
                 List.of("bootstrap false", "cluster, out false", "event bus, in false", "event bus, out true"),
                 findings.stream().map(each -> each.what() + " " + each.blocks()).toList());

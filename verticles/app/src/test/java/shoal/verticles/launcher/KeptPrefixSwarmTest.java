@@ -45,6 +45,7 @@ import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.pieces.CapturedLog;
@@ -225,7 +226,7 @@ class KeptPrefixSwarmTest {
     }
 
     private LocalSwarm swarm(int stages, String... nodes) throws Exception {
-        var swarm = new LocalSwarm(directory, "test");
+        var swarm = new LocalSwarm(Environment.ofProcess(), directory, "test");
         start(swarm, Role.RENDEZVOUS, "rendezvous", "store.seedDirectory=" + model.getParent());
         for (String node : nodes) {
             start(

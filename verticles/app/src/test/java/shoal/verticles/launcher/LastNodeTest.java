@@ -32,6 +32,7 @@ import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.ModelSplitter;
@@ -92,7 +93,7 @@ class LastNodeTest {
         assertTrue(whole.body().anyMatch(line -> line.contains(WAITS)));
         Iterator<String> stream = complete(true).body().iterator();
         skipTo(stream, ": " + WAITS);
-        try (var client = new GenerateClient(ClusterSecret.read(plain), "test")) {
+        try (var client = new GenerateClient(Environment.ofProcess(), ClusterSecret.read(plain), "test")) {
             Future<GenerateClient.Answer> answer = threads.submit(() -> client.generate(
                     List.of(address(Role.COORDINATOR)), new Frame.Generate("Once", 3, Sampling.GREEDY), _ -> {}));
             log.awaitLine(WAITS + ".*");
@@ -138,7 +139,7 @@ class LastNodeTest {
             reader.set("bootstrap=" + address(Role.RENDEZVOUS));
         }
         Stream.of(keys).forEach(reader::set);
-        var process = new RoleProcess(reader.read(), role, "test", false);
+        var process = new RoleProcess(Environment.ofProcess(), reader.read(), role, "test", false);
         running.put(process, threads.submit(() -> {
             process.run(false);
             return null;

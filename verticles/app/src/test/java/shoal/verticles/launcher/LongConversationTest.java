@@ -20,6 +20,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.codec.wire.Role;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ModelSplitter;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -38,7 +39,7 @@ class LongConversationTest {
         RandomModel.write(MODEL, FileType.Q8_0, false, 1, file, _ -> {});
         Path seeds = Files.createDirectory(directory.resolve("seeds"));
         new ModelSplitter().split(file, 2, seeds, "");
-        try (var swarm = new LocalSwarm(directory, "test")) {
+        try (var swarm = new LocalSwarm(Environment.ofProcess(), directory, "test")) {
             start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + seeds);
             start(swarm, Role.NODE, "compute.device=cpu", "compute.threads=1");
             RoleProcess coordinator = start(swarm, Role.COORDINATOR, "api.port=0");

@@ -25,6 +25,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.dht.SavedTable;
+import shoal.verticles.environment.Environment;
 
 /** A rendezvous and two nodes in this process. The rendezvous ends, and one node starts again on another port. */
 @Timeout(180)
@@ -112,7 +113,7 @@ class SavedContactsTest {
                 .set("compute.device=cpu")
                 .set("compute.threads=1");
         Stream.of(keys).forEach(reader::set);
-        return new RoleProcess(reader.read(), role, "test", false);
+        return new RoleProcess(Environment.ofProcess(), reader.read(), role, "test", false);
     }
 
     private Started start(Role role, String store, String... keys) throws Exception {

@@ -43,6 +43,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
 import shoal.verticles.peer.FrameStream;
@@ -132,7 +133,7 @@ final class SmallSwarm implements AutoCloseable {
             reader.set("bootstrap=" + address("rendezvous"));
         }
         Stream.of(keys).forEach(reader::set);
-        var process = new RoleProcess(reader.read(), role, "test", false);
+        var process = new RoleProcess(Environment.ofProcess(), reader.read(), role, "test", false);
         Queue<Frame> frames = received.computeIfAbsent(name, _ -> new ConcurrentLinkedQueue<>());
         process.aroundComputing(peers -> recording(replacingSent(peers), frames));
         process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
@@ -246,7 +247,7 @@ final class SmallSwarm implements AutoCloseable {
             expected = alone.generate(prompt, tokens, sampling, _ -> {}).tokens();
         }
         var heard = new AtomicInteger();
-        try (var client = new GenerateClient(null, "test")) {
+        try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             GenerateClient.Answer answer = client.generate(
                     List.of(address("coordinator")), new Frame.Generate(prompt, tokens, sampling), _ -> {
                         if (heard.incrementAndGet() == tokens / 3) {

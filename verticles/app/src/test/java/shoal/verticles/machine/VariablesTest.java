@@ -7,13 +7,18 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 
 class VariablesTest {
     @TempDir
@@ -31,7 +36,7 @@ class VariablesTest {
                 directory.resolve("settings.json"),
                 "{\"compute\": {\"memoryBytes\": \"1G\", \"contextLength\": \"8k\"}}");
         SavedSettings saved = SavedSettings.read(directory);
-        ProfileReader reader = MachineSettings.defaults();
+        ProfileReader reader = MachineSettings.defaults(Environment.ofProcess());
         variables.applyAround(saved, reader);
         Profile profile = reader.read();
 
@@ -82,5 +87,21 @@ class VariablesTest {
         assertEquals(directory.resolve("join"), SavedSettings.whileAlone(directory));
         SavedSettings.adopt(directory, directory.resolve("up"));
         assertEquals(directory.resolve("up"), SavedSettings.whileAlone(directory));
+    }
+
+    @Test
+    void theManualHasTheTableOfVariables() throws IOException {
+        var rows = new LinkedHashMap<String, StringJoiner>();
+        for (Variable each : Variable.values()) {
+            String name = each.name().replaceFirst("_$", "_ANY");
+            boolean isKept = !new Variables(Map.of(name, "1")).forService().isEmpty();
+            rows.computeIfAbsent(
+                            " | " + each.meaning() + " | " + (isKept ? "yes" : "no") + " |\n",
+                            rest -> new StringJoiner(", ", "| ", rest))
+                    .add("`" + name.replace("_ANY", "_…") + "`");
+        }
+        String table = rows.values().stream().map(Object::toString).collect(Collectors.joining("", "---|\n", "\n"));
+        Path manual = Path.of(System.getProperty("shoal.repository"), "docs/operate/CONFIG.md");
+        assertTrue(Files.readString(manual).contains(table), "CONFIG.md must have these rows:\n" + table);
     }
 }

@@ -11,8 +11,8 @@ public final class CacheRepair {
     private final HubSettings settings;
     private final ResolveListener listener;
 
-    public CacheRepair(Map<String, String> environment, ResolveListener listener) {
-        settings = new HubSettings(environment);
+    public CacheRepair(Map<String, String> variables, ResolveListener listener) {
+        settings = new HubSettings(variables);
         this.listener = listener;
     }
 

@@ -11,8 +11,8 @@ import shoal.verticles.web.WebClient;
 public final class HubToken implements Tokens {
     private final HubSettings settings;
 
-    public HubToken(Map<String, String> environment) {
-        settings = new HubSettings(environment);
+    public HubToken(Map<String, String> variables) {
+        settings = new HubSettings(variables);
     }
 
     @Override

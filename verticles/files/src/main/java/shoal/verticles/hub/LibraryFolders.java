@@ -15,6 +15,7 @@ import shoal.codec.base.MalformedException;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.config.Variable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -23,14 +24,14 @@ import tools.jackson.databind.json.JsonMapper;
  * Where other programs keep their models. The places of all systems are tried everywhere, and so are the defaults beside a variable,
  * because a service and a shell often differ in their environment. Only folders that exist are returned, each once.
  */
-record LibraryFolders(Map<String, String> environment) {
+record LibraryFolders(Map<String, String> variables) {
     private static final int MAX_SETTINGS_BYTES = 1 << 20;
     private static final int MAX_FILES = 100_000;
     private static final int MAX_DEPTH = 8;
 
     List<Path> huggingFace() {
         try {
-            return existing(new HubSettings(environment).hubCache().toString());
+            return existing(new HubSettings(variables).hubCache().toString());
         } catch (ProfileException noHome) {
             return List.of();
         }
@@ -38,9 +39,9 @@ record LibraryFolders(Map<String, String> environment) {
 
     List<Path> ollama() {
         return existing(
-                below("OLLAMA_MODELS", ""),
+                below(Variable.OLLAMA_MODELS, ""),
                 "~/.ollama/models",
-                below("USERPROFILE", "/.ollama/models"),
+                below(Variable.USERPROFILE, "/.ollama/models"),
                 "/usr/share/ollama/.ollama/models",
                 "/var/lib/ollama/.ollama/models",
                 "/var/lib/ollama/models",
@@ -50,16 +51,16 @@ record LibraryFolders(Map<String, String> environment) {
 
     List<Path> llamaCpp() {
         return existing(
-                below("LLAMA_CACHE", ""),
-                below("XDG_CACHE_HOME", "/llama.cpp"),
+                below(Variable.LLAMA_CACHE, ""),
+                below(Variable.XDG_CACHE_HOME, "/llama.cpp"),
                 "~/.cache/llama.cpp",
                 "~/Library/Caches/llama.cpp",
-                below("LOCALAPPDATA", "/llama.cpp"));
+                below(Variable.LOCALAPPDATA, "/llama.cpp"));
     }
 
     List<Path> lmStudio() {
         var folders = new ArrayList<String>();
-        for (Path user : existing("~", below("USERPROFILE", ""))) {
+        for (Path user : existing("~", below(Variable.USERPROFILE, ""))) {
             for (Path home : existing(
                     text(user.resolve(".lmstudio-home-pointer")), user + "/.lmstudio", user + "/.cache/lm-studio")) {
                 folders.add(json(home.resolve("settings.json"))
@@ -71,8 +72,8 @@ record LibraryFolders(Map<String, String> environment) {
         return existing(folders.toArray(String[]::new));
     }
 
-    private String below(String variable, String rest) {
-        String value = environment.getOrDefault(variable, "").strip();
+    private String below(Variable variable, String rest) {
+        String value = variable.in(variables).strip();
         return value.isEmpty() ? "" : value + rest;
     }
 
@@ -80,7 +81,7 @@ record LibraryFolders(Map<String, String> environment) {
         var found = new LinkedHashSet<Path>();
         for (String name : names) {
             try {
-                Path folder = Path.of(Home.of(environment).expand(name.replaceAll("^[\"']|[\"']$", "")));
+                Path folder = Path.of(Home.of(variables).expand(name.replaceAll("^[\"']|[\"']$", "")));
                 if (!name.isEmpty() && Files.isDirectory(folder)) {
                     found.add(folder.toRealPath());
                 }

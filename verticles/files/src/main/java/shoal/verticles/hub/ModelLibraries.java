@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.SplitSet;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 
 /**
  * The models that Hugging Face's clients, Ollama, LM Studio and llama.cpp have downloaded. It only reads their folders.
@@ -22,8 +23,8 @@ public final class ModelLibraries {
 
     private final LibraryFolders folders;
 
-    public ModelLibraries(Map<String, String> environment) {
-        folders = new LibraryFolders(environment);
+    public ModelLibraries(Map<String, String> variables) {
+        folders = new LibraryFolders(variables);
     }
 
     /** Projectors that are files of their own are listed too. */
@@ -48,8 +49,8 @@ public final class ModelLibraries {
     }
 
     /** The {@link #files} of this process' user, or none if the profile says so. */
-    public static Supplier<List<Path>> allowedBy(Profile profile) {
-        return profile.store().otherPrograms() ? () -> new ModelLibraries(System.getenv()).files() : List::of;
+    public static Supplier<List<Path>> allowedBy(Environment environment, Profile profile) {
+        return profile.store().otherPrograms() ? () -> new ModelLibraries(environment.variables()).files() : List::of;
     }
 
     /** All GGUF files. */

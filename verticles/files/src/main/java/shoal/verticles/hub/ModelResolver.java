@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -24,7 +25,6 @@ import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.config.Home;
 import shoal.verticles.web.Retries;
 
 /**
@@ -54,12 +54,12 @@ public final class ModelResolver {
         record Converted(SourceFolder folder, @Nullable FileType type) implements Choice {}
     }
 
-    public ModelResolver(Map<String, String> environment, ResolveListener listener) {
-        this(environment, listener, Thread::sleep);
+    public ModelResolver(Map<String, String> variables, ResolveListener listener) {
+        this(variables, listener, Thread::sleep);
     }
 
-    ModelResolver(Map<String, String> environment, ResolveListener listener, Retries.Sleeper sleeper) {
-        this(new HubSettings(environment), listener, sleeper, true);
+    ModelResolver(Map<String, String> variables, ResolveListener listener, Retries.Sleeper sleeper) {
+        this(new HubSettings(variables), listener, sleeper, true);
     }
 
     private ModelResolver(
@@ -71,8 +71,8 @@ public final class ModelResolver {
     }
 
     /** For names that were typed in another process. What lies in this one's working directory means nothing to them. */
-    public static ModelResolver forClients(Map<String, String> environment, ResolveListener listener) {
-        return new ModelResolver(new HubSettings(environment), listener, Thread::sleep, false);
+    public static ModelResolver forClients(Map<String, String> variables, ResolveListener listener) {
+        return new ModelResolver(new HubSettings(variables), listener, Thread::sleep, false);
     }
 
     /** Whether the name is a short name or an address on the hub. */
@@ -137,9 +137,10 @@ public final class ModelResolver {
     }
 
     /** Whether a name means a file or folder of this machine by its path, perhaps with a type. */
-    public static boolean isPath(String name) throws IOException {
+    public static boolean isPath(String name, Function<String, Path> paths) throws IOException {
         int colon = name.lastIndexOf(':');
-        return onDisk(name) != null || colon > 0 && !name.contains("://") && onDisk(name.substring(0, colon)) != null;
+        return onDisk(name, paths) != null
+                || colon > 0 && !name.contains("://") && onDisk(name.substring(0, colon), paths) != null;
     }
 
     /**
@@ -374,13 +375,13 @@ public final class ModelResolver {
     }
 
     private @Nullable Path existing(String name) throws AccessDeniedException {
-        return takesRelativePaths || new File(name).isAbsolute() ? onDisk(name) : null;
+        return takesRelativePaths || new File(name).isAbsolute() ? onDisk(name, settings::path) : null;
     }
 
     /** A folder without a model hides no short name: a project may well be called gemma3. */
-    private static @Nullable Path onDisk(String name) throws AccessDeniedException {
+    private static @Nullable Path onDisk(String name, Function<String, Path> paths) throws AccessDeniedException {
         try {
-            Path path = Home.path(name);
+            Path path = paths.apply(name);
             path.getFileSystem().provider().checkAccess(path);
             boolean isNamesake = Files.isDirectory(path)
                     && Catalogue.find(name) != null

@@ -16,6 +16,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.ModelConverter;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.Variable;
 import shoal.verticles.disk.WrittenFiles;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -31,8 +32,8 @@ public final class OwnDownloads {
     private final HubSettings settings;
     private final @Nullable Path downloads;
 
-    public OwnDownloads(Map<String, String> environment) {
-        this(new HubSettings(environment), null);
+    public OwnDownloads(Map<String, String> variables) {
+        this(new HubSettings(variables), null);
     }
 
     OwnDownloads(HubSettings settings) {
@@ -40,8 +41,8 @@ public final class OwnDownloads {
     }
 
     /** @param downloads a store's folder for what it pulls from other servers than the hub */
-    public OwnDownloads(Map<String, String> environment, Path downloads) {
-        this(new HubSettings(environment), downloads);
+    public OwnDownloads(Map<String, String> variables, Path downloads) {
+        this(new HubSettings(variables), downloads);
     }
 
     private OwnDownloads(HubSettings settings, @Nullable Path downloads) {
@@ -53,8 +54,9 @@ public final class OwnDownloads {
     public Map<String, String> places() {
         try {
             return Map.of(
-                    "HF_HUB_CACHE", settings.hubCache().toString(),
-                    "HF_ASSETS_CACHE", String.valueOf(settings.conversionCache().getParent()));
+                    Variable.HF_HUB_CACHE.name(), settings.hubCache().toString(),
+                    Variable.HF_ASSETS_CACHE.name(),
+                            String.valueOf(settings.conversionCache().getParent()));
         } catch (ProfileException noHome) {
             return Map.of();
         }

@@ -22,12 +22,12 @@ public final class RemoteModel implements AutoCloseable {
 
     /** @throws IOException also for a file that is not on this user's hub, since another member may have named it */
     public RemoteModel(
-            Map<String, String> environment,
+            Map<String, String> variables,
             List<ModelFiles.Origin> origins,
             Retries.Listener listener,
             Retries.Sleeper sleeper)
             throws IOException {
-        var settings = new HubSettings(environment);
+        var settings = new HubSettings(variables);
         if (settings.offlineVariable() instanceof String variable) {
             throw new IOException(variable + " forbids downloads. Start the machine without it.");
         }

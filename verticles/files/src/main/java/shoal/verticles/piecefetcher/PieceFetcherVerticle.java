@@ -32,6 +32,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.parts.PartCheck;
@@ -67,14 +68,32 @@ public final class PieceFetcherVerticle extends VerticleBase {
 
     /** @param origins the bootstrap addresses, which are always asked */
     public PieceFetcherVerticle(
-            Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins) {
-        this(endpoint, store, bus, profile, origins, new WebClient(System.getenv(), new HubToken(System.getenv())));
+            Environment environment,
+            Peers endpoint,
+            ShardStore store,
+            CommandBus bus,
+            Profile profile,
+            List<Endpoint> origins) {
+        this(
+                environment,
+                endpoint,
+                store,
+                bus,
+                profile,
+                origins,
+                new WebClient(environment.variables(), new HubToken(environment.variables())));
     }
 
     /** @param web the client for web seeds */
     public PieceFetcherVerticle(
-            Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins, WebClient web) {
-        this(endpoint, store, bus, profile, origins, web, ModelLibraries.allowedBy(profile));
+            Environment environment,
+            Peers endpoint,
+            ShardStore store,
+            CommandBus bus,
+            Profile profile,
+            List<Endpoint> origins,
+            WebClient web) {
+        this(endpoint, store, bus, profile, origins, web, ModelLibraries.allowedBy(environment, profile));
     }
 
     /** @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker */

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.config.Variable;
 
 /**
  * The logins of {@code ~/.netrc}, or of the file that {@code NETRC} names. A {@code default} entry is ignored, because it would give
@@ -57,9 +58,9 @@ final class Netrc {
         }
     }
 
-    static Netrc of(Map<String, String> environment) throws IOException {
-        Home home = Home.of(environment);
-        String named = environment.getOrDefault("NETRC", "");
+    static Netrc of(Map<String, String> variables) throws IOException {
+        Home home = Home.of(variables);
+        String named = Variable.NETRC.in(variables);
         Path directory = home.directory();
         List<Path> candidates = !named.isBlank()
                 ? List.of(Path.of(home.expand(named)))

@@ -31,13 +31,13 @@ final class Proxies {
     /** Whether this thread's request has sent the login. The JDK would repeat a wrong one 20 times, which locks accounts. */
     private static final ThreadLocal<Boolean> LOGIN_SENT = ThreadLocal.withInitial(() -> false);
 
-    private final Map<String, String> environment;
+    private final Map<String, String> variables;
 
     /** By login. The JDK reuses a connection only for the same authenticator. */
     private final Map<String, Authenticator> authenticators = new ConcurrentHashMap<>();
 
-    Proxies(Map<String, String> environment) {
-        this.environment = environment;
+    Proxies(Map<String, String> variables) {
+        this.variables = variables;
     }
 
     /** An unconnected request. The JVM's own proxy properties apply where the environment names no proxy. */
@@ -156,8 +156,8 @@ final class Proxies {
     }
 
     private String value(String variable) {
-        return environment
-                .getOrDefault(variable, environment.getOrDefault(variable.toUpperCase(Locale.ROOT), ""))
+        return variables
+                .getOrDefault(variable, variables.getOrDefault(variable.toUpperCase(Locale.ROOT), ""))
                 .strip();
     }
 }

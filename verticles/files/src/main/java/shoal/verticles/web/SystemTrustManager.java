@@ -22,6 +22,7 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
+import shoal.verticles.config.Variable;
 
 /**
  * Trusts the certificate authorities that curl and Python are told to trust, in addition to the JDK's own. Each store is
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SystemTrustManager implements X509TrustManager {
     private static final List<String> BUNDLE_VARIABLES =
-            List.of("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE");
+            List.of(Variable.SSL_CERT_FILE.name(), Variable.REQUESTS_CA_BUNDLE.name(), Variable.CURL_CA_BUNDLE.name());
 
     private final List<Store> stores = new ArrayList<>();
     private final Map<Store, X509TrustManager> loaded = new HashMap<>();
@@ -38,11 +39,11 @@ public final class SystemTrustManager implements X509TrustManager {
     /** @param path a PEM bundle or a folder of them; null for the JDK's store */
     private record Store(String name, @Nullable Path path) {}
 
-    private SystemTrustManager(Map<String, String> environment) {
-        BUNDLE_VARIABLES.forEach(variable -> add(variable, environment.getOrDefault(variable, "")));
+    private SystemTrustManager(Map<String, String> variables) {
+        BUNDLE_VARIABLES.forEach(variable -> add(variable, variables.getOrDefault(variable, "")));
         stores.add(new Store("the JDK's trust store", null));
-        for (String folder : environment.getOrDefault("SSL_CERT_DIR", "").split(java.io.File.pathSeparator, -1)) {
-            add("SSL_CERT_DIR", folder);
+        for (String folder : Variable.SSL_CERT_DIR.in(variables).split(java.io.File.pathSeparator, -1)) {
+            add(Variable.SSL_CERT_DIR.name(), folder);
         }
     }
 
@@ -53,19 +54,19 @@ public final class SystemTrustManager implements X509TrustManager {
     }
 
     /** For a TLS library that makes its own context. */
-    public static SystemTrustManager of(Map<String, String> environment) {
-        return new SystemTrustManager(environment);
+    public static SystemTrustManager of(Map<String, String> variables) {
+        return new SystemTrustManager(variables);
     }
 
     /** A context for clients. It is the JVM's default where the user has set that up by {@code javax.net.ssl} properties. */
-    public static SSLContext context(Map<String, String> environment) {
+    public static SSLContext context(Map<String, String> variables) {
         try {
             if (System.getProperty("javax.net.ssl.keyStore") != null
                     || System.getProperty("javax.net.ssl.trustStore") != null) {
                 return SSLContext.getDefault();
             }
             SSLContext context = SSLContext.getInstance("TLS");
-            context.init(null, new TrustManager[] {new SystemTrustManager(environment)}, null);
+            context.init(null, new TrustManager[] {new SystemTrustManager(variables)}, null);
             return context;
         } catch (GeneralSecurityException failure) {
             throw new IllegalStateException("TLS cannot be set up: " + failure.getMessage(), failure);

@@ -30,7 +30,7 @@ public final class WebClient {
     private static final int CONNECT_MILLIS = 15_000;
     private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
 
-    private final Map<String, String> environment;
+    private final Map<String, String> variables;
     private final Proxies proxies;
     private final Tokens tokens;
     private final @Nullable Consumer<URI> guard;
@@ -38,8 +38,8 @@ public final class WebClient {
     private @Nullable Netrc netrc;
 
     /** Reads no file before the first request. */
-    public WebClient(Map<String, String> environment, Tokens tokens) {
-        this(environment, tokens, null);
+    public WebClient(Map<String, String> variables, Tokens tokens) {
+        this(variables, tokens, null);
     }
 
     /**
@@ -47,14 +47,14 @@ public final class WebClient {
      *
      * @param guard sees each address before it is asked, those of redirects too, and throws to refuse it
      */
-    public static WebClient anonymous(Map<String, String> environment, Consumer<URI> guard) {
-        return new WebClient(environment, Tokens.NONE, guard);
+    public static WebClient anonymous(Map<String, String> variables, Consumer<URI> guard) {
+        return new WebClient(variables, Tokens.NONE, guard);
     }
 
-    private WebClient(Map<String, String> environment, Tokens tokens, @Nullable Consumer<URI> guard) {
+    private WebClient(Map<String, String> variables, Tokens tokens, @Nullable Consumer<URI> guard) {
         this.guard = guard;
-        this.environment = environment;
-        this.proxies = new Proxies(environment);
+        this.variables = variables;
+        this.proxies = new Proxies(variables);
         this.tokens = tokens;
     }
 
@@ -189,14 +189,14 @@ public final class WebClient {
 
     private synchronized Netrc netrc() throws IOException {
         if (netrc == null) {
-            netrc = Netrc.of(environment);
+            netrc = Netrc.of(variables);
         }
         return netrc;
     }
 
     private synchronized SSLSocketFactory tls() {
         if (tls == null) {
-            tls = SystemTrustManager.context(environment).getSocketFactory();
+            tls = SystemTrustManager.context(variables).getSocketFactory();
         }
         return tls;
     }

@@ -27,6 +27,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.DhtVerticle;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -83,7 +84,8 @@ final class Peer implements AutoCloseable {
         bus.listen(Addresses.FETCH_PROGRESS, news::add);
         server = new PieceServerVerticle(endpoint, store, bus, profile);
         await(vertx.deployVerticle(server));
-        await(vertx.deployVerticle(new PieceFetcherVerticle(network.apply(endpoint), store, bus, profile, origins)));
+        await(vertx.deployVerticle(new PieceFetcherVerticle(
+                Environment.ofProcess(), network.apply(endpoint), store, bus, profile, origins)));
     }
 
     void joinDht(Role role, List<Endpoint> bootstrap) {

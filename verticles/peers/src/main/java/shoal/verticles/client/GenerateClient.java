@@ -10,6 +10,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingValues;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerRefusedException;
@@ -24,11 +25,20 @@ public final class GenerateClient implements AutoCloseable {
     private boolean wantsReceipts;
 
     /** @param secret of the coordinator's cluster, or null if it has none */
-    public GenerateClient(@Nullable ClusterSecret secret, String software) {
+    public GenerateClient(Environment environment, @Nullable ClusterSecret secret, String software) {
         endpoint = Blocking.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
-                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", secret, software, QuicEndpoint.PROTOCOL)));
+                new QuicEndpoint.Settings(
+                        null,
+                        List.of(),
+                        Role.CLIENT,
+                        "",
+                        secret,
+                        software,
+                        QuicEndpoint.PROTOCOL,
+                        null,
+                        environment.localSecret())));
     }
 
     /**

@@ -10,6 +10,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerRefusedException;
@@ -28,14 +29,27 @@ public final class OwnerClient {
      * @throws PeerRefusedException if it does not answer, or takes this from its owner alone
      */
     public static Frame.Rested rest(
-            Endpoint node, boolean rest, Identity identity, @Nullable ClusterSecret secret, String software) {
+            Environment environment,
+            Endpoint node,
+            boolean rest,
+            Identity identity,
+            @Nullable ClusterSecret secret,
+            String software) {
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
         try {
             QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(
                     vertx,
                     identity,
                     new QuicEndpoint.Settings(
-                            null, List.of(), Role.CLIENT, "", secret, software, QuicEndpoint.PROTOCOL)));
+                            null,
+                            List.of(),
+                            Role.CLIENT,
+                            "",
+                            secret,
+                            software,
+                            QuicEndpoint.PROTOCOL,
+                            null,
+                            environment.localSecret())));
             Frame answer = Blocking.await(
                     endpoint.connect(node).compose(peer -> peer.ask(StreamKind.WATCH, new Frame.Rest(rest), TIMEOUT)));
             Blocking.await(endpoint.close());

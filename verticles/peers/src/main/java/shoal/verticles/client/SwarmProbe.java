@@ -32,6 +32,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.Admission;
@@ -55,13 +56,16 @@ public final class SwarmProbe implements AutoCloseable {
     private final QuicEndpoint endpoint;
 
     /** @param secret of the swarm's cluster, or null if it has none */
-    public SwarmProbe(@Nullable ClusterSecret secret, String software) {
-        this(secret, software, _ -> null);
+    public SwarmProbe(Environment environment, @Nullable ClusterSecret secret, String software) {
+        this(environment, secret, software, _ -> null);
     }
 
     /** @param membership what a key shows to act for a member; null for a stranger */
     public SwarmProbe(
-            @Nullable ClusterSecret secret, String software, Function<NodeId, @Nullable Admission> membership) {
+            Environment environment,
+            @Nullable ClusterSecret secret,
+            String software,
+            Function<NodeId, @Nullable Admission> membership) {
         Identity key = Identity.create();
         endpoint = Blocking.await(QuicEndpoint.open(
                 vertx,
@@ -74,7 +78,8 @@ public final class SwarmProbe implements AutoCloseable {
                         secret,
                         software,
                         QuicEndpoint.PROTOCOL,
-                        membership.apply(key.nodeId()))));
+                        membership.apply(key.nodeId()),
+                        environment.localSecret())));
     }
 
     /**

@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param workingDirectory where an existing {@value #NAME} is looked for
  */
-public record DefaultStore(Map<String, String> environment, boolean isInstalled, Path workingDirectory) {
+public record DefaultStore(Map<String, String> variables, boolean isInstalled, Path workingDirectory) {
     /** The default of {@code store.directory}, and the first part of it in the built-in profiles. */
     public static final String NAME = "models_cache";
 
-    public static final String VARIABLE = "SHOAL_STORE";
+    public static final String VARIABLE = Variable.SHOAL_STORE.name();
 
     /** The end of an option's help text. */
     public static final String HELP = "SHOAL_STORE, ~/.shoal when installed, or models_cache.";
@@ -31,29 +31,29 @@ public record DefaultStore(Map<String, String> environment, boolean isInstalled,
     /** {@code ./shoal package} links this property into the runtime of a package. */
     private static final String INSTALLED = "shoal.installed";
 
-    public static DefaultStore ofProcess() {
-        return of(System.getenv());
+    public static DefaultStore of(Map<String, String> variables) {
+        return of(variables, Path.of(""));
     }
 
-    public static DefaultStore of(Map<String, String> environment) {
-        return new DefaultStore(environment, Boolean.getBoolean(INSTALLED), Path.of(""));
+    public static DefaultStore of(Map<String, String> variables, Path workingDirectory) {
+        return new DefaultStore(variables, Boolean.getBoolean(INSTALLED), workingDirectory);
     }
 
     /** A user without a home directory gets {@value #NAME} too, since most commands only look into the store. */
     public Path root() {
-        String named = environment.getOrDefault(VARIABLE, "").strip();
+        String named = variables.getOrDefault(VARIABLE, "").strip();
         if (!named.isEmpty()) {
-            return Path.of(Home.of(environment).expand(named));
+            return Path.of(Home.of(variables).expand(named));
         }
-        Path home = isInstalled ? Home.of(environment).directory() : null;
+        Path home = isInstalled ? Home.of(variables).directory() : null;
         return home == null || Files.isDirectory(workingDirectory.resolve(NAME))
-                ? Path.of(NAME)
+                ? workingDirectory.resolve(NAME)
                 : home.resolve(".shoal");
     }
 
     /** The folder that has the stores of {@code up} and {@code join}. One that exists stays where it lies. */
     public Path machineRoot() {
-        Path home = Home.of(environment).directory();
+        Path home = Home.of(variables).directory();
         if (isNamed() || home == null) {
             return root();
         }
@@ -66,7 +66,7 @@ public record DefaultStore(Map<String, String> environment, boolean isInstalled,
 
     /** Has other folders find the swarm that lies in the working directory. */
     public void rememberMachineRoot() {
-        if (Home.of(environment).directory() instanceof Path home
+        if (Home.of(variables).directory() instanceof Path home
                 && machineRoot().equals(workingDirectory.resolve(NAME))
                 && !isNamed()) {
             Path own = home.resolve(".shoal");
@@ -82,7 +82,7 @@ public record DefaultStore(Map<String, String> environment, boolean isInstalled,
     }
 
     private boolean isNamed() {
-        return !environment.getOrDefault(VARIABLE, "").isBlank();
+        return !variables.getOrDefault(VARIABLE, "").isBlank();
     }
 
     private static boolean hasMachine(Path root) {
@@ -111,6 +111,6 @@ public record DefaultStore(Map<String, String> environment, boolean isInstalled,
 
     /** The store of {@code up} or {@code join}. */
     public Path ofCommand(String command) {
-        return Path.of(locate(NAME)).resolve(command);
+        return workingDirectory.resolve(locate(NAME)).resolve(command);
     }
 }

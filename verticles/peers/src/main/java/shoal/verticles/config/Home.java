@@ -11,13 +11,14 @@ import org.jspecify.annotations.Nullable;
  * @param directory null for a user who has none, as in a container that runs under a bare user id
  */
 public record Home(@Nullable Path directory) {
-    public static Home ofUser() {
-        return of(System.getenv());
+    /** The directory that the system has for this account, whatever HOME says. */
+    public static Home ofAccount() {
+        return of(Map.of());
     }
 
     /** {@code HOME} of this environment, or else the account's directory. */
-    public static Home of(Map<String, String> environment) {
-        return of(environment.getOrDefault("HOME", ""), System.getProperty("user.home", ""));
+    public static Home of(Map<String, String> variables) {
+        return of(Variable.HOME.in(variables), System.getProperty("user.home", ""));
     }
 
     static Home of(String variable, String account) {
@@ -50,7 +51,7 @@ public record Home(@Nullable Path directory) {
     }
 
     /** A path as the user typed it. */
-    public static Path path(String typed) {
-        return Path.of(typed.startsWith("~") ? ofUser().expand(typed) : typed);
+    public static Path path(Map<String, String> variables, String typed) {
+        return Path.of(typed.startsWith("~") ? of(variables).expand(typed) : typed);
     }
 }

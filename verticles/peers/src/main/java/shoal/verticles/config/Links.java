@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import shoal.codec.base.MalformedException;
@@ -32,14 +33,14 @@ public final class Links {
     }
 
     /** @throws IOException if a file cannot be read @throws MalformedException if it is no link or torrent */
-    public static TorrentLink read(String text) throws IOException {
+    public static TorrentLink read(String text, Function<String, Path> paths) throws IOException {
         if (MagnetLink.isMeant(text)) {
             return TorrentLink.parseMagnet(text);
         }
         Matcher named = TORRENT.matcher(text);
         return named.matches() && named.group(2) != null
-                ? read(Home.path(named.group(1))).withChoice(named.group(2))
-                : read(Home.path(text));
+                ? read(paths.apply(named.group(1))).withChoice(named.group(2))
+                : read(paths.apply(text));
     }
 
     public static TorrentLink read(Path torrent) throws IOException {

@@ -516,10 +516,10 @@ public record Profile(
         var links = new ArrayList<TorrentLink>();
         String model = coordinator.model();
         if (model != null && Links.isMeant(model)) {
-            links.add(Links.read(model));
+            links.add(Links.read(model, Path::of));
         }
         for (String text : torrent.links()) {
-            links.add(Links.read(text));
+            links.add(Links.read(text, Path::of));
         }
         return links;
     }

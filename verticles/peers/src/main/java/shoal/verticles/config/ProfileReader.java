@@ -67,10 +67,15 @@ public final class ProfileReader {
     private boolean unchecked;
     private boolean storeIsLiteral;
 
+    /** A reader that knows no variables. Paths that a user has typed need the reader of the environment. */
     public ProfileReader() {
+        this(Home.ofAccount(), DefaultStore.of(Map.of()));
+    }
+
+    public ProfileReader(Home home, DefaultStore defaultStore) {
         this(
-                Home.ofUser(),
-                DefaultStore.ofProcess(),
+                home,
+                defaultStore,
                 warning -> LoggerFactory.getLogger(ProfileReader.class).warn("{}", warning));
     }
 
@@ -317,7 +322,19 @@ public final class ProfileReader {
         }
         PATH_KEYS.forEach((key, section) -> settled.withObjectProperty(section)
                 .set(key, expand(section + "." + key, settled.path(section).path(key))));
+        ObjectNode torrent = settled.withObjectProperty("torrent");
+        List<JsonNode> links =
+                torrent.path("links").valueStream().map(this::expandLink).toList();
+        torrent.putArray("links").addAll(links);
+        if (settled.at("/coordinator/model").isString()) {
+            settled.withObjectProperty("coordinator").set("model", expandLink(settled.at("/coordinator/model")));
+        }
         return ProfileRecords.read(settled, Profile.class);
+    }
+
+    /** A link may be the path of a .torrent file. */
+    private JsonNode expandLink(JsonNode text) {
+        return Links.isMeant(text.asString()) ? JSON.stringNode(home.expand(text.asString())) : text;
     }
 
     private void refusePort(String key) {

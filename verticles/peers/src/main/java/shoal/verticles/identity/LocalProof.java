@@ -32,12 +32,12 @@ public final class LocalProof {
     private LocalProof() {}
 
     /** The header's value. Send it only to the user's own machine. */
-    public static String value() {
-        return LocalSecret.ofUser().findOrMake().proof(PURPOSE, PURPOSE).toHex();
+    public static String value(LocalSecret secret) {
+        return secret.findOrMake().proof(PURPOSE, PURPOSE).toHex();
     }
 
-    public static boolean isValid(@Nullable String sent) {
-        return matches(value(), sent);
+    public static boolean isValid(LocalSecret secret, @Nullable String sent) {
+        return matches(value(secret), sent);
     }
 
     /** The address under which the page of this process may invite. A browser sends no fragment to any server. */
@@ -46,9 +46,8 @@ public final class LocalProof {
     }
 
     /** It never blocks, since a machine has read its user's secret at its start. */
-    public static boolean isOfUserOrPage(@Nullable String sent) {
-        return sent != null
-                && (matches(OfPage.VALUE, sent) || LocalSecret.ofUser().known() != null && isValid(sent));
+    public static boolean isOfUserOrPage(LocalSecret secret, @Nullable String sent) {
+        return sent != null && (matches(OfPage.VALUE, sent) || secret.known() != null && isValid(secret, sent));
     }
 
     private static boolean matches(String right, @Nullable String sent) {

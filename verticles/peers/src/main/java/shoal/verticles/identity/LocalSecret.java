@@ -53,7 +53,7 @@ public final class LocalSecret {
     /** A home whose name the locale cannot encode must not keep a process from using QUIC. */
     private static Home home() {
         try {
-            return Home.ofUser();
+            return Home.of(System.getenv());
         } catch (InvalidPathException unnameable) {
             return new Home(null);
         }

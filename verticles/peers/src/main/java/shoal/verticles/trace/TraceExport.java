@@ -27,8 +27,8 @@ record TraceExport(URI url, Map<String, String> headers, Map<String, String> res
 
     /** Returns null if tracing is off. */
     static @Nullable TraceExport of(
-            Profile profile, Role role, NodeId node, String software, Map<String, String> environment) {
-        URI url = url(profile.trace().endpoint(), environment);
+            Profile profile, Role role, NodeId node, String software, Map<String, String> variables) {
+        URI url = url(profile.trace().endpoint(), variables);
         if (url == null) {
             return null;
         }
@@ -37,19 +37,19 @@ record TraceExport(URI url, Map<String, String> headers, Map<String, String> res
         resource.put("service.namespace", profile.cluster().name());
         resource.put("service.instance.id", node.toHex());
         resource.put("service.version", software.replaceFirst("^shoal ", ""));
-        resource.putAll(pairs(environment, "OTEL_RESOURCE_ATTRIBUTES"));
-        String service = variable(environment, "OTEL_SERVICE_NAME");
+        resource.putAll(pairs(variables, "OTEL_RESOURCE_ATTRIBUTES"));
+        String service = variable(variables, "OTEL_SERVICE_NAME");
         if (!service.isEmpty()) {
             resource.put("service.name", service);
         }
-        Map<String, String> headers = pairs(environment, specific(environment, "HEADERS"));
+        Map<String, String> headers = pairs(variables, specific(variables, "HEADERS"));
         return new TraceExport(url, headers, resource, profile.trace().percent());
     }
 
     /** The variables may be meant for another program on the machine, so a wrong one only gives a warning. */
-    private static @Nullable URI url(@Nullable String configured, Map<String, String> environment) {
-        if (variable(environment, "OTEL_SDK_DISABLED").equalsIgnoreCase("true")
-                || variable(environment, "OTEL_TRACES_EXPORTER").equalsIgnoreCase("none")) {
+    private static @Nullable URI url(@Nullable String configured, Map<String, String> variables) {
+        if (variable(variables, "OTEL_SDK_DISABLED").equalsIgnoreCase("true")
+                || variable(variables, "OTEL_TRACES_EXPORTER").equalsIgnoreCase("none")) {
             return null;
         }
         if (configured != null) {
@@ -60,14 +60,13 @@ record TraceExport(URI url, Map<String, String> headers, Map<String, String> res
             }
             return url;
         }
-        String name = specific(environment, "ENDPOINT");
-        String named = variable(environment, name);
+        String name = specific(variables, "ENDPOINT");
+        String named = variable(variables, name);
         if (named.isEmpty()) {
             return null;
         }
         URI url = parse(name.equals(OTLP + "ENDPOINT") ? withPath(named) : named);
-        if (url == null
-                || variable(environment, specific(environment, "PROTOCOL")).equals("grpc")) {
+        if (url == null || variable(variables, specific(variables, "PROTOCOL")).equals("grpc")) {
             LOG.warn(
                     "tracing is off: {} names no collector for OTLP over HTTP. Set trace.endpoint to one, as in http://localhost:4318.",
                     name);
@@ -91,19 +90,19 @@ record TraceExport(URI url, Map<String, String> headers, Map<String, String> res
     }
 
     /** The variable for traces wins over the one for all signals. */
-    private static String specific(Map<String, String> environment, String setting) {
+    private static String specific(Map<String, String> variables, String setting) {
         String forTraces = OTLP + "TRACES_" + setting;
-        return variable(environment, forTraces).isEmpty() ? OTLP + setting : forTraces;
+        return variable(variables, forTraces).isEmpty() ? OTLP + setting : forTraces;
     }
 
-    private static String variable(Map<String, String> environment, String name) {
-        return environment.getOrDefault(name, "").strip();
+    private static String variable(Map<String, String> variables, String name) {
+        return variables.getOrDefault(name, "").strip();
     }
 
     /** Reads {@code key=value,key=value} with percent-encoded values. A warning never shows a value, since headers hold secrets. */
-    private static Map<String, String> pairs(Map<String, String> environment, String name) {
+    private static Map<String, String> pairs(Map<String, String> variables, String name) {
         var pairs = new LinkedHashMap<String, String>();
-        for (String entry : variable(environment, name).split(",")) {
+        for (String entry : variable(variables, name).split(",")) {
             String[] parts = entry.split("=", 2);
             if (parts.length == 2 && !parts[0].isBlank() && !parts[1].matches("(?s).*%(?!\\p{XDigit}{2}).*")) {
                 // A plus stands for itself here, as in base64.

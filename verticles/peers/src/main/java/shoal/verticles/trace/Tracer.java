@@ -22,8 +22,8 @@ public interface Tracer extends AutoCloseable {
      *
      * @throws shoal.verticles.config.ProfileException if {@code trace.endpoint} is no HTTP address
      */
-    static Tracer open(Profile profile, Role role, NodeId node, String software, Map<String, String> environment) {
-        TraceExport export = TraceExport.of(profile, role, node, software, environment);
+    static Tracer open(Profile profile, Role role, NodeId node, String software, Map<String, String> variables) {
+        TraceExport export = TraceExport.of(profile, role, node, software, variables);
         return export == null ? OFF : OtlpTracer.open(export);
     }
 

@@ -32,6 +32,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
 import shoal.verticles.peer.FrameStream;
@@ -50,7 +51,7 @@ class GenerateClientTest {
 
     @BeforeAll
     static void openClient() {
-        client = new GenerateClient(null, "test");
+        client = new GenerateClient(Environment.ofProcess(), null, "test");
     }
 
     @AfterAll

@@ -32,12 +32,12 @@ class DefaultStoreTest {
             Files.createDirectory(workingDirectory.resolve("models_cache"));
         }
         DefaultStore store = store(installed, variable);
-        assertEquals(root, store.root());
-        assertEquals(coordinator.resolveSibling("up"), store.ofCommand("up"));
-        assertEquals(
+        assertSamePlace(root, store.root());
+        assertSamePlace(coordinator.resolveSibling("up"), store.ofCommand("up"));
+        assertSamePlace(
                 coordinator,
                 reader(store).file(Path.of("coordinator")).read().store().directoryPath());
-        assertEquals(coordinator.getParent(), reader(store).read().store().directoryPath());
+        assertSamePlace(coordinator.getParent(), reader(store).read().store().directoryPath());
     }
 
     @Test
@@ -82,6 +82,10 @@ class DefaultStoreTest {
     }
 
     private static ProfileReader reader(DefaultStore store) {
-        return new ProfileReader(Home.of(store.environment()), store, _ -> {});
+        return new ProfileReader(Home.of(store.variables()), store, _ -> {});
+    }
+
+    private void assertSamePlace(Path expected, Path found) {
+        assertEquals(workingDirectory.resolve(expected), workingDirectory.resolve(found));
     }
 }

@@ -18,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -151,7 +152,8 @@ class ProfileReaderTest {
     }
 
     private Profile read(String json) throws IOException {
-        return new ProfileReader(Home.of("/home/ann", "?"), DefaultStore.ofProcess(), warnings::add)
+        return new ProfileReader(
+                        Home.of("/home/ann", "?"), Environment.ofProcess().defaultStore(), warnings::add)
                 .file(Files.writeString(directory.resolve("p.json"), json))
                 .read();
     }
@@ -173,7 +175,7 @@ class ProfileReaderTest {
     @Test
     void aUserWithoutAHomeNeedsOneOnlyForATilde() {
         assertEquals("/home/bo/x", Home.of("", "/home/bo").expand("~/x"));
-        var reader = new ProfileReader(Home.of("", "?"), DefaultStore.ofProcess(), warnings::add);
+        var reader = new ProfileReader(Home.of("", "?"), Environment.ofProcess().defaultStore(), warnings::add);
         assertEquals("models_cache", reader.read().store().directory());
         assertEquals(
                 "this user has no home directory. Set HOME, or write ~/x as a full path.",

@@ -53,6 +53,7 @@ import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.coordinator.status.PipelineProof;
 import shoal.verticles.coordinator.status.Reports;
 import shoal.verticles.coordinator.status.SwarmStatus;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.trace.Tracer;
 
@@ -66,6 +67,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     /** The wall clock runs ahead of the monotonic one by so much only if the machine has slept. */
     private static final long SLEEP_MILLIS = 4000;
 
+    private final Environment environment;
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
@@ -95,7 +97,9 @@ public final class CoordinatorVerticle extends VerticleBase {
     private long clockOffsetMillis = clockOffsetMillis();
 
     @SuppressWarnings("NullAway.Init") // all runs on the verticle's event loop, which is known when it starts
-    public CoordinatorVerticle(Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset) {
+    public CoordinatorVerticle(
+            Environment environment, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset) {
+        this.environment = environment;
         this.preset = preset;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -146,7 +150,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         Audits audits = upkeep.audits();
         engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), prediction, drafts, tracer);
 
-        var images = new Images(vertx, endpoint, profile, projectors, driver);
+        var images = new Images(environment, vertx, endpoint, profile, projectors, driver);
         bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
         new Requests(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason).start();
         new RawRequests(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);

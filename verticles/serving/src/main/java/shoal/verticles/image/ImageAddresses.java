@@ -10,6 +10,7 @@ import java.util.Set;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 
@@ -19,12 +20,14 @@ public final class ImageAddresses {
     private static final Duration ALL_DOWNLOADS = Duration.ofSeconds(30);
     private static final int MAX_WEB_BYTES = 32 << 20;
 
+    private final Environment environment;
     private final Set<String> origins;
     private final long deadlineNanos = System.nanoTime() + ALL_DOWNLOADS.toNanos();
     private long webBytes;
 
     /** For one request, whose downloads share a limit of time and bytes. @param origins may hold {@code *} */
-    public ImageAddresses(Set<String> origins) {
+    public ImageAddresses(Environment environment, Set<String> origins) {
+        this.environment = environment;
         this.origins = origins;
     }
 
@@ -57,7 +60,7 @@ public final class ImageAddresses {
     }
 
     private byte[] download(URI address) throws IOException {
-        try (WebResponse response = WebClient.anonymous(System.getenv(), this::requireAllowed)
+        try (WebResponse response = WebClient.anonymous(environment.variables(), this::requireAllowed)
                 .get(address, Map.of("Accept", "image/png, image/jpeg, */*;q=0.5"), SILENCE)) {
             ImageFile.requireBytes(response.length());
             var file = new ByteArrayOutputStream();

@@ -47,7 +47,7 @@ final class Acquisition {
         this.pull = pull;
         this.origins = origins;
         this.promised = promised;
-        resolver = ModelResolver.forClients(host.environment(), pull);
+        resolver = ModelResolver.forClients(host.variables(), pull);
         name = pull.note().name();
         file = ModelEntry.fileOf(name.shown(), pull.note().stamp());
     }
@@ -76,7 +76,7 @@ final class Acquisition {
     private ModelFiles fromWeb() throws IOException {
         Path path = host.disk().downloads().resolve(file);
         new WebPull(pull, host.disk().downloads().resolve(ModelEntry.fileOf(name.shown(), 0) + ".part"), room(path))
-                .run(host.environment(), origins, path);
+                .run(host.variables(), origins, path);
         try {
             requireRunnable(ModelPreview.of(path).header());
         } catch (MalformedException noModel) {
@@ -159,7 +159,7 @@ final class Acquisition {
     }
 
     private ModelFiles spread(ModelPreview preview, List<ModelFiles.Origin> parts) throws IOException {
-        try (var remote = new RemoteModel(host.environment(), parts, pull, Thread::sleep)) {
+        try (var remote = new RemoteModel(host.variables(), parts, pull, Thread::sleep)) {
             var spread = new SpreadPull(host, pull, remote, parts, preview.header());
             List<ModelFiles.Share> shares = spread.plan(gossip.survey());
             Frame.FileEntry projector = projector(preview.header(), preview.path());

@@ -187,7 +187,7 @@ final class Holding {
                 return ended || owedBytes == all ? Duration.ZERO : Retries.PATIENCE;
             }
         };
-        try (var remote = new RemoteModel(host.environment(), files.origins(), waiting, Thread::sleep)) {
+        try (var remote = new RemoteModel(host.variables(), files.origins(), waiting, Thread::sleep)) {
             for (int piece = missing.nextSet(0); piece >= 0 && !ended; piece = missing.nextSet(piece + 1)) {
                 owedBytes = left;
                 write(host, files.root(), piece, remote.read(pieces.offsetOf(piece), pieces.sizeOf(piece)));

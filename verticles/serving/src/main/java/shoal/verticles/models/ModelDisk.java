@@ -54,7 +54,7 @@ final class ModelDisk {
     private final Path claimsFile;
     private final Path links;
     private final Path downloads;
-    private final Map<String, String> environment;
+    private final Map<String, String> variables;
     private final Set<Hash256> unrestored = ConcurrentHashMap.newKeySet();
 
     /**
@@ -80,16 +80,16 @@ final class ModelDisk {
         }
     }
 
-    ModelDisk(ShardStore store, CommandBus bus, ModelBook book, Map<String, String> environment) throws IOException {
+    ModelDisk(ShardStore store, CommandBus bus, ModelBook book, Map<String, String> variables) throws IOException {
         this.store = store;
         this.bus = bus;
         this.book = book;
-        this.environment = environment;
+        this.variables = variables;
         claimsFile = book.folder().resolve("files.json").toAbsolutePath();
         claims = new Notes<>(claimsFile, Claim[].class);
         links = Files.createDirectories(book.pulledLinks());
         downloads = Files.createDirectories(book.folder().resolve("downloads")).toRealPath();
-        cache = new OwnDownloads(environment, downloads);
+        cache = new OwnDownloads(variables, downloads);
         for (Claim claim : claims.all()) {
             register(claim); // An earlier version has not, or the note was cleared away.
         }
@@ -306,7 +306,7 @@ final class ModelDisk {
     }
 
     private OwnDownloads cacheOf(Claim claim) {
-        var then = new HashMap<>(environment);
+        var then = new HashMap<>(variables);
         then.putAll(Objects.requireNonNullElse(claim.caches, Map.of()));
         return new OwnDownloads(then, downloads);
     }

@@ -24,6 +24,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
@@ -47,12 +48,23 @@ public final class ModelsVerticle extends VerticleBase {
     /** It reads the machine's notes, and so blocks. */
     @SuppressWarnings("NullAway.Init") // they need the verticle's context
     public ModelsVerticle(
-            Peers peers, CommandBus bus, Profile profile, ShardStore store, SwarmBook book, long memoryBytes)
+            Environment environment,
+            Peers peers,
+            CommandBus bus,
+            Profile profile,
+            ShardStore store,
+            SwarmBook book,
+            long memoryBytes)
             throws IOException {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
-        host = new Host(book, bus, store, new ModelDisk(store, bus, book.models(), System.getenv()), System.getenv());
+        host = new Host(
+                book,
+                bus,
+                store,
+                new ModelDisk(store, bus, book.models(), environment.variables()),
+                environment.variables());
         origins = profile.api().allowedPullOrigins();
         deliveries = new Deliveries(host, peers);
         this.memoryBytes = memoryBytes;

@@ -65,7 +65,7 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
                         UUID.randomUUID().getMostSignificantBits()));
         try {
             Path given = ModelResolver.forClients(
-                            host.withHubToken(names.hubToken()).environment(), ResolveListener.SILENT)
+                            host.withHubToken(names.hubToken()).variables(), ResolveListener.SILENT)
                     .overlay(typed);
             made.add(file);
             if (isAdapter && AdapterConverter.isMeant(given)) {

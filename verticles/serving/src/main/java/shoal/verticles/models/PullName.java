@@ -2,6 +2,7 @@ package shoal.verticles.models;
 
 import java.io.File;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.regex.Pattern;
 import shoal.codec.base.ModelName;
 import shoal.codec.command.CommandException;
@@ -40,7 +41,7 @@ record PullName(String typed, String shown, boolean isLocal) {
 
     /** Commands send a file's whole path. */
     static boolean meansFile(String typed) throws IOException {
-        return new File(typed).isAbsolute() && ModelResolver.isPath(typed);
+        return new File(typed).isAbsolute() && ModelResolver.isPath(typed, Path::of);
     }
 
     static String checked(String name) {

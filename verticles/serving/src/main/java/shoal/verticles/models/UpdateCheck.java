@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import shoal.codec.base.MalformedException;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
+import shoal.verticles.config.Variable;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
@@ -15,9 +16,9 @@ import shoal.verticles.hub.ResolveListener;
 record UpdateCheck(Host host, Consumer<String> notes) implements ResolveListener {
     /** False also where that cannot be told, which the notes then say. */
     boolean isOutdated(ModelEntry entry) {
-        var environment = new HashMap<>(host.environment());
-        environment.put("SHOAL_HUB_REFRESH", "1");
-        ModelResolver resolver = ModelResolver.forClients(environment, this);
+        var variables = new HashMap<>(host.variables());
+        variables.put(Variable.SHOAL_HUB_REFRESH.name(), "1");
+        ModelResolver resolver = ModelResolver.forClients(variables, this);
         if (!(entry.files() instanceof ModelFiles files) || entry.isCopy() || !resolver.isOnHub(entry.name())) {
             return false;
         }

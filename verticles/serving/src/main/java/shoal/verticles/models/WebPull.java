@@ -27,14 +27,14 @@ record WebPull(Pull pull, Path partial, long roomBytes) implements ResumableDown
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** @param origins bound the address and its redirects, unless the machine's user asks. Only that user's requests carry logins */
-    void run(Map<String, String> environment, Set<String> origins, Path target) throws IOException {
+    void run(Map<String, String> variables, Set<String> origins, Path target) throws IOException {
         if (Files.exists(target)) { // Its name has this pull's stamp, so the last process has ended after the download.
             return;
         }
         PullName name = pull.note().name();
         WebClient web = name.isLocal()
-                ? new WebClient(environment, new HubToken(environment))
-                : WebClient.anonymous(environment, address -> {
+                ? new WebClient(variables, new HubToken(variables))
+                : WebClient.anonymous(variables, address -> {
                     if (!WebClient.isAmong(origins, address)) {
                         throw new MalformedException(
                                 "this machine pulls nothing from " + WebAddress.shown(address.resolve("/"))

@@ -8,7 +8,6 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.cpu.Throttle;
 import shoal.bridge.library.CachedFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
@@ -20,12 +19,14 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ShardStore;
 
 /** Gives way to the user's other programs, as {@link Courtesy} decides. One event loop. */
 public final class CourtesyVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(CourtesyVerticle.class);
 
+    private final Environment environment;
     private final NodeId self;
     private final CommandBus bus;
     private final ShardStore store;
@@ -37,7 +38,14 @@ public final class CourtesyVerticle extends VerticleBase {
     private volatile boolean isInUse;
 
     /** @param computes whether it has computed within the last seconds; it must not block */
-    public CourtesyVerticle(NodeId self, CommandBus bus, ShardStore store, int threads, BooleanSupplier computes) {
+    public CourtesyVerticle(
+            Environment environment,
+            NodeId self,
+            CommandBus bus,
+            ShardStore store,
+            int threads,
+            BooleanSupplier computes) {
+        this.environment = environment;
         this.self = self;
         this.bus = bus;
         this.store = store;
@@ -67,7 +75,7 @@ public final class CourtesyVerticle extends VerticleBase {
         if (driver != null) {
             driver.stop();
         }
-        Throttle.limit(Courtesy.NO_LIMIT);
+        environment.throttle().set(Courtesy.NO_LIMIT);
         return Future.succeededFuture();
     }
 
@@ -103,7 +111,7 @@ public final class CourtesyVerticle extends VerticleBase {
                         })
                         .onFailure(failure -> LOG.debug("other programs are not seen: {}", failure.getMessage()));
             }
-            case Courtesy.Effect.Limit(double cores) -> Throttle.limit(cores);
+            case Courtesy.Effect.Limit(double cores) -> environment.throttle().set(cores);
             case Courtesy.Effect.StandBack(Courtesy.Need need) -> {
                 LOG.info(
                         "other programs need this machine's {}; it computes only where the others cannot hold the model",

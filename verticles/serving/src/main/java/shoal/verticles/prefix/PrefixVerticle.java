@@ -35,9 +35,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.config.DefaultStore;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
@@ -67,14 +66,16 @@ public final class PrefixVerticle extends VerticleBase {
     private int writes;
 
     @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
-    public PrefixVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store) {
+    public PrefixVerticle(Environment environment, Peers peers, CommandBus bus, Profile profile, ShardStore store) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
         this.store = store;
         String made = profile.prefix().madeDirectory();
         shelf = new PrefixStore(
-                made == null ? DefaultStore.ofProcess().root().resolve(PrefixStore.MADE_DIRECTORY) : Home.path(made),
+                made == null
+                        ? environment.defaultStore().root().resolve(PrefixStore.MADE_DIRECTORY)
+                        : environment.path(made),
                 store.root().resolve(PrefixStore.KEPT_DIRECTORY),
                 profile.prefix().quotaBytes(),
                 LOG::warn);

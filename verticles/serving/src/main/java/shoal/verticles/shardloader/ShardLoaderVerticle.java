@@ -48,6 +48,7 @@ import shoal.verticles.bus.Fetches;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.parts.PartCheck;
@@ -65,6 +66,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
     private static final long PROGRESS_MILLIS = 1_000;
 
+    private final Environment environment;
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
@@ -92,12 +94,19 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private record Loaded(Hash256 piecesRoot, LayerRange layers) {}
 
     /** One that fetches all experts before a stage is ready. */
-    public ShardLoaderVerticle(Peers endpoint, CommandBus bus, Profile profile, ShardStore store) {
-        this(endpoint, bus, profile, store, null);
+    public ShardLoaderVerticle(
+            Environment environment, Peers endpoint, CommandBus bus, Profile profile, ShardStore store) {
+        this(environment, endpoint, bus, profile, store, null);
     }
 
     public ShardLoaderVerticle(
-            Peers endpoint, CommandBus bus, Profile profile, ShardStore store, @Nullable NodeExperts experts) {
+            Environment environment,
+            Peers endpoint,
+            CommandBus bus,
+            Profile profile,
+            ShardStore store,
+            @Nullable NodeExperts experts) {
+        this.environment = environment;
         this.experts = experts;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -420,7 +429,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         return hash == null
                 ? null
-                : new LookIn(store, profile.store().lookInPaths(), ModelLibraries.allowedBy(profile))
+                : new LookIn(store, profile.store().lookInPaths(), ModelLibraries.allowedBy(environment, profile))
                         .joinedSet(name, hash);
     }
 

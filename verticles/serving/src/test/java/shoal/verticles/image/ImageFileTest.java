@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.vision.Pixels;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.LocalHub;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -82,9 +83,11 @@ class ImageFileTest {
                         + Base64.getMimeEncoder().encodeToString(jpeg),
                 "data:;base64," + Base64.getUrlEncoder().withoutPadding().encodeToString(jpeg),
                 "data:image/jpeg;base64," + LinkText.encode(plain))) {
-            assertArrayEquals(jpeg, new ImageAddresses(Set.of()).read(url));
+            assertArrayEquals(jpeg, new ImageAddresses(Environment.ofProcess(), Set.of()).read(url));
         }
-        assertRefused("neither base64", () -> new ImageAddresses(Set.of("*")).read("file:photo.png"));
+        assertRefused(
+                "neither base64",
+                () -> new ImageAddresses(Environment.ofProcess(), Set.of("*")).read("file:photo.png"));
     }
 
     @Test
@@ -96,7 +99,7 @@ class ImageFileTest {
                 case "/endless" -> LocalHub.content(exchange, new byte[ImageFile.MAX_BYTES + 1], "");
                 default -> LocalHub.content(exchange, new byte[] {7}, "");
             };
-            var addresses = new ImageAddresses(Set.of(allowed.endpoint()));
+            var addresses = new ImageAddresses(Environment.ofProcess(), Set.of(allowed.endpoint()));
             assertArrayEquals(new byte[] {7}, addresses.read(allowed.endpoint() + "/a.png"));
             assertRefused("api.pictureOrigins", () -> addresses.read(other.endpoint()));
             assertRefused("api.pictureOrigins", () -> addresses.read(allowed.endpoint() + "/away"));

@@ -48,6 +48,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.disk.WrittenFiles;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
@@ -87,7 +88,8 @@ class LayersLoadTest {
         peers.add(node);
         host = new StageHost(node.profile.compute());
         await(node.vertx.deployVerticle(new InferenceStageVerticle(node.endpoint, node.bus, node.profile, host)));
-        await(node.vertx.deployVerticle(new ShardLoaderVerticle(node.endpoint, node.bus, node.profile, node.store)));
+        await(node.vertx.deployVerticle(
+                new ShardLoaderVerticle(Environment.ofProcess(), node.endpoint, node.bus, node.profile, node.store)));
         return node;
     }
 

@@ -25,6 +25,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.driver.PeerLog;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.torrent.announce.TrackerDiscovery;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.ByteStream;
@@ -71,19 +72,24 @@ final class TorrentNetwork {
     private int dialling;
     private int port;
 
-    TorrentNetwork(Vertx vertx, Profile profile, List<URI> ownTrackers, @Nullable TabGenerator generator) {
+    TorrentNetwork(
+            Environment environment,
+            Vertx vertx,
+            Profile profile,
+            List<URI> ownTrackers,
+            @Nullable TabGenerator generator) {
         this.vertx = vertx;
         this.profile = profile;
         this.ownTrackers = ownTrackers;
         tcp = new TcpTransport(vertx);
         dialers.add(tcp);
-        discoveries.add(new WebRtcDiscovery(vertx, profile, generator));
+        discoveries.add(new WebRtcDiscovery(environment, vertx, profile, generator));
         udp = new UdpTransports(vertx.getOrCreateContext());
         if (profile.torrent().utp()) {
             dialers.add(udp);
         }
         if (isOpen()) {
-            discoveries.add(new TrackerDiscovery(vertx.getOrCreateContext(), System.getenv(), ownTrackers));
+            discoveries.add(new TrackerDiscovery(vertx.getOrCreateContext(), environment.variables(), ownTrackers));
         }
     }
 

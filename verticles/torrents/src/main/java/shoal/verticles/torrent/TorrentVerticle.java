@@ -29,6 +29,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.mse.CalledStream;
@@ -44,6 +45,7 @@ public final class TorrentVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(TorrentVerticle.class);
     private static final long TICK_MILLIS = 250;
 
+    private final Environment environment;
     private final ShardStore store;
     private final CommandBus bus;
     private final Profile profile;
@@ -70,17 +72,24 @@ public final class TorrentVerticle extends VerticleBase {
      * @param ownTrackers addresses of a tracker in this process, to which every file is announced even without
      *     {@code torrent.public}
      */
-    public TorrentVerticle(ShardStore store, CommandBus bus, Profile profile, List<URI> ownTrackers) {
-        this(store, bus, profile, ownTrackers, true);
+    public TorrentVerticle(
+            Environment environment, ShardStore store, CommandBus bus, Profile profile, List<URI> ownTrackers) {
+        this(environment, store, bus, profile, ownTrackers, true);
     }
 
     /** For a command that wants one torrent: the store's other files are never announced or served. */
-    public static TorrentVerticle forLinks(ShardStore store, CommandBus bus, Profile profile) {
-        return new TorrentVerticle(store, bus, profile, List.of(), false);
+    public static TorrentVerticle forLinks(Environment environment, ShardStore store, CommandBus bus, Profile profile) {
+        return new TorrentVerticle(environment, store, bus, profile, List.of(), false);
     }
 
     private TorrentVerticle(
-            ShardStore store, CommandBus bus, Profile profile, List<URI> ownTrackers, boolean seedsStore) {
+            Environment environment,
+            ShardStore store,
+            CommandBus bus,
+            Profile profile,
+            List<URI> ownTrackers,
+            boolean seedsStore) {
+        this.environment = environment;
         this.seedsStore = seedsStore;
         this.store = store;
         this.bus = bus;
@@ -103,7 +112,7 @@ public final class TorrentVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        network = new TorrentNetwork(vertx, profile, ownTrackers, generator);
+        network = new TorrentNetwork(environment, vertx, profile, ownTrackers, generator);
         files = new HeldFiles(vertx, store, bus, profile.upload());
         return network.start(this::called).compose(_ -> {
             port = network.port();

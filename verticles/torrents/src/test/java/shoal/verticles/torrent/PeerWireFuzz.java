@@ -25,6 +25,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.fuzz.Fuzzed;
 import shoal.verticles.fuzz.Loop;
 import shoal.verticles.store.ShardStore;
@@ -42,7 +43,7 @@ public final class PeerWireFuzz implements Fuzzed {
         Profile profile = new ProfileReader().set("torrent.utp=false").read();
         ShardStore store = ShardStore.open(Files.createTempDirectory(Path.of("."), "store"), BlockHasher.plain());
         Loop.run(() -> {
-            network = new TorrentNetwork(Loop.VERTX, profile, List.of(), null);
+            network = new TorrentNetwork(Environment.ofProcess(), Loop.VERTX, profile, List.of(), null);
             files = new HeldFiles(Loop.VERTX, store, CommandBus.install(Loop.VERTX), profile.upload());
         });
     }

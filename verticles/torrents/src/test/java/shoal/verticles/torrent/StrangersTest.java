@@ -45,6 +45,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.peer.ForeignSources;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.ShardStore;
@@ -92,7 +93,7 @@ class StrangersTest {
                 .read();
         store = ShardStore.open(directory, BlockHasher.plain());
         on(context, () -> {
-            network = new TorrentNetwork(vertx, profile, List.of(), null);
+            network = new TorrentNetwork(Environment.ofProcess(), vertx, profile, List.of(), null);
             swarm = new TorrentSwarm(
                     link, network, new HeldFiles(vertx, store, CommandBus.install(vertx), profile.upload()), Map.of());
             test.run();

@@ -19,6 +19,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -62,7 +63,8 @@ public final class TorrentNode implements AutoCloseable {
         await(vertx.deployVerticle(new PieceServerVerticle(endpoint, store, bus, profile, seeded)));
         await(vertx.deployVerticle(new PieceFetcherVerticle(
                 endpoint, store, bus, profile, origins, new WebClient(Map.of(), new HubToken(Map.of())), List::of)));
-        torrents = new TorrentVerticle(store, bus, profile, List.of()).publishingOnly(name -> !name.equals(UNNAMED));
+        torrents = new TorrentVerticle(Environment.ofProcess(), store, bus, profile, List.of())
+                .publishingOnly(name -> !name.equals(UNNAMED));
         await(vertx.deployVerticle(torrents));
     }
 

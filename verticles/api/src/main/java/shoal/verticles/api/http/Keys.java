@@ -21,6 +21,7 @@ import shoal.codec.people.People;
 import shoal.codec.people.Person;
 import shoal.codec.people.Secrets;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.membership.PeopleBook;
 
 /** Decides whom a request is from, and ends the requests of a key that is removed. One event loop. */
@@ -31,6 +32,7 @@ public final class Keys {
     private static final String PERSON = "person";
     private static final int MAX_PROVEN = 4096;
 
+    private final LocalSecret localSecret;
     private final Access access;
     private final byte @Nullable [] key;
     private final @Nullable PeopleBook people;
@@ -42,7 +44,8 @@ public final class Keys {
     private final Map<RoutingContext, String> running = new HashMap<>();
 
     /** @param key of {@code api.keyFile}, or null @param people null in a role's process */
-    public Keys(Access access, @Nullable String key, @Nullable PeopleBook people) {
+    public Keys(LocalSecret localSecret, Access access, @Nullable String key, @Nullable PeopleBook people) {
+        this.localSecret = localSecret;
         this.access = access;
         this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);
         this.people = people;
@@ -111,7 +114,7 @@ public final class Keys {
 
     /** A tunnel may bring anybody to a machine's HTTPS port, and a container's own user comes from a bridge. */
     private boolean needsNoKey(HttpServerRequest http) {
-        boolean isOwnUser = LocalProof.isOfUserOrPage(http.getHeader(LocalProof.HEADER));
+        boolean isOwnUser = LocalProof.isOfUserOrPage(localSecret, http.getHeader(LocalProof.HEADER));
         if (key != null) {
             return isOwnUser && access.isFromHere(http);
         }

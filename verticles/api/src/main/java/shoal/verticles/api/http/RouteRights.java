@@ -12,6 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.identity.LocalSecret;
 
 /** Says who may call each route. A route without a row here answers nobody. */
 public final class RouteRights {
@@ -52,10 +53,12 @@ public final class RouteRights {
 
     private static final String ALLOWED = "allowed";
 
+    private final LocalSecret localSecret;
     private final Keys keys;
     private final Profile.Api settings;
 
-    public RouteRights(Keys keys, Profile.Api settings) {
+    public RouteRights(LocalSecret localSecret, Keys keys, Profile.Api settings) {
+        this.localSecret = localSecret;
         this.keys = keys;
         this.settings = settings;
     }
@@ -122,7 +125,7 @@ public final class RouteRights {
             case OWN_USER ->
                 Keys.personOf(request) == null
                         && is(Caller.MANAGER, request)
-                        && LocalProof.isOfUserOrPage(http.getHeader(LocalProof.HEADER));
+                        && LocalProof.isOfUserOrPage(localSecret, http.getHeader(LocalProof.HEADER));
         };
     }
 

@@ -17,6 +17,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.ModelOrder;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.identity.LocalSecret;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -24,7 +25,8 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * @param isMachine false in a role's process, which has no such list
  */
-public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights, boolean isMachine) {
+public record ModelRoutes(
+        LocalSecret localSecret, CommandBus bus, JsonBodies bodies, RouteRights rights, boolean isMachine) {
     public void mount(Router router) {
         router.post("/api/pull").handler(changing(this::pull));
         router.post("/api/create").handler(changing(this::create));
@@ -60,15 +62,15 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
     private Future<?> pull(RoutingContext request, ObjectNode body) {
         var lines = new ProgressLines(request, body);
         return lines.endWith(bodies.onWorker(request, () -> {
-                    boolean isLocal = isLocal(request);
+                    boolean isLocal = isLocal(localSecret, request);
                     return new ModelOrder.Pull(name(body, "model"), isLocal, hubToken(request, isLocal), lines::tell);
                 })
                 .compose(this::order));
     }
 
     /** It blocks. */
-    private static boolean isLocal(RoutingContext request) throws IOException {
-        return LocalProof.isValid(request.request().getHeader(LocalProof.HEADER));
+    private static boolean isLocal(LocalSecret localSecret, RoutingContext request) throws IOException {
+        return LocalProof.isValid(localSecret, request.request().getHeader(LocalProof.HEADER));
     }
 
     private static String hubToken(RoutingContext request, boolean isLocal) {
@@ -76,8 +78,9 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
     }
 
     /** It blocks. */
-    private static ModelOrder.OverlayNames overlays(RoutingContext request, ObjectNode body) throws IOException {
-        boolean isLocal = isLocal(request);
+    private static ModelOrder.OverlayNames overlays(LocalSecret localSecret, RoutingContext request, ObjectNode body)
+            throws IOException {
+        boolean isLocal = isLocal(localSecret, request);
         return new ModelOrder.OverlayNames(
                 Modelfile.optional(body, "adapter").strip(),
                 Modelfile.optional(body, "draft").strip(),
@@ -94,7 +97,7 @@ public record ModelRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights,
                                 name(body, "model"),
                                 name(body, "from"),
                                 Modelfile.read(body, note -> lines.tell(new ModelOrder.Step(note, 0, 0))),
-                                overlays(request, body)))
+                                overlays(localSecret, request, body)))
                 .compose(copy -> order(copy)
                         .recover(failure -> failure instanceof ApiException refusal && refusal.status() == 404
                                 ? order(new ModelOrder.Pull(copy.original(), false, "", lines::tell))

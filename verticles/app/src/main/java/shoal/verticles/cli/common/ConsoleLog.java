@@ -7,45 +7,79 @@ import ch.qos.logback.classic.spi.Configurator;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.IThrowableProxy;
 import ch.qos.logback.classic.spi.StackTraceElementProxy;
-import ch.qos.logback.core.ConsoleAppender;
+import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.LayoutBase;
-import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
-import ch.qos.logback.core.joran.spi.ConsoleTarget;
+import ch.qos.logback.core.UnsynchronizedAppenderBase;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import ch.qos.logback.core.spi.FilterReply;
 import ch.qos.logback.core.util.CachingDateFormatter;
+import java.io.PrintStream;
+import java.nio.charset.Charset;
 import java.util.List;
-import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
+import org.slf4j.Marker;
+import shoal.verticles.environment.Environment;
 
 /**
  * Configures Logback to write to standard error. It is code, because reading an XML file loads 700 more classes. A file
  * that {@code -Dlogback.configurationFile} names takes precedence.
  */
 public final class ConsoleLog extends ContextAwareBase implements Configurator {
-    /** The property that tells which level the user has asked for. */
-    public static final String LEVEL_SET = "shoal.log.level.set";
+    /** Loggers are static, so a line finds its command by the thread that writes it. */
+    private static final ThreadLocal<@Nullable Environment> OF_THREAD = new InheritableThreadLocal<>();
 
-    private static volatile UnaryOperator<String> spelling = UnaryOperator.identity();
+    /** For the threads that inherit nothing, such as those of the JDK's pools. */
+    private static volatile @Nullable Environment ofOtherThreads;
+
+    /** Gives this command the lines of the calling thread, and of all that this one starts from now on. */
+    public static void adopt(Environment environment) {
+        OF_THREAD.set(environment);
+    }
+
+    public static void adoptOtherThreads(Environment environment) {
+        ofOtherThreads = environment;
+    }
+
+    private static @Nullable Environment writer() {
+        return OF_THREAD.get() instanceof Environment own ? own : ofOtherThreads;
+    }
 
     @Override
     public ExecutionStatus configure(LoggerContext context) {
+        context.addTurboFilter(new Silence());
         if (System.getProperty("logback.configurationFile") != null) {
             return ExecutionStatus.INVOKE_NEXT_IF_ANY;
         }
-        var lines = new LayoutWrappingEncoder<ILoggingEvent>();
-        lines.setContext(context);
-        lines.setLayout(new Lines());
-        lines.start();
-        var console = new ConsoleAppender<ILoggingEvent>();
+        var console = new StandardError();
         console.setContext(context);
-        console.setTarget(ConsoleTarget.SystemErr.getName());
-        console.setEncoder(lines);
         console.start();
         Logger libraries = context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
         libraries.setLevel(Level.ERROR);
         libraries.addAppender(console);
         context.getLogger("shoal").setLevel(Level.INFO);
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
+    }
+
+    private static final class Silence extends TurboFilter {
+        @Override
+        public FilterReply decide(
+                Marker marker, Logger logger, Level level, String format, Object[] values, Throwable cause) {
+            return writer() instanceof Environment command && command.log().isSilent()
+                    ? FilterReply.DENY
+                    : FilterReply.NEUTRAL;
+        }
+    }
+
+    private static final class StandardError extends UnsynchronizedAppenderBase<ILoggingEvent> {
+        private final Lines lines = new Lines();
+
+        @Override
+        protected void append(ILoggingEvent event) {
+            PrintStream err = writer() instanceof Environment command ? command.err() : System.err;
+            err.writeBytes(lines.doLayout(event).getBytes(Charset.defaultCharset()));
+            err.flush();
+        }
     }
 
     /** Messages quote other machines and files, so this is the one place where all of them lose their control characters. */
@@ -55,8 +89,9 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         @Override
         public String doLayout(ILoggingEvent event) {
             String level = event.getLevel().toString();
+            String message = event.getFormattedMessage();
             String text = line(time.format(event.getTimeStamp()) + " " + level + " ".repeat(6 - level.length())
-                    + spelling.apply(event.getFormattedMessage()));
+                    + (writer() instanceof Environment command ? command.log().spell(message) : message));
             IThrowableProxy cause = event.getThrowableProxy();
             if (cause == null) {
                 return text;
@@ -72,21 +107,16 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         }
     }
 
-    /** Sets the level of Shoal's own log. Libraries log only from debug on. */
+    /** Sets the level of Shoal's own log. Libraries log only from debug on. Levels hold for the whole JVM. */
     public static void setLevel(String level) {
         logger("shoal").setLevel(Level.toLevel(level));
         boolean deep = List.of("debug", "trace").contains(level);
         logger(org.slf4j.Logger.ROOT_LOGGER_NAME).setLevel(deep ? Level.WARN : Level.ERROR);
     }
 
-    /** From now on each message passes here, as for the names of a swarm's machines. */
-    public static void spellBy(UnaryOperator<String> given) {
-        spelling = given;
-    }
-
     /** Keeps one part of Shoal to warnings, unless the user has asked for a level. */
-    public static void onlyWarnings(String logger) {
-        if (System.getProperty(LEVEL_SET) == null) {
+    public static void onlyWarnings(Environment environment, String logger) {
+        if (environment.log().askedLevel() == null) {
             logger(logger).setLevel(Level.WARN);
         }
     }

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import shoal.verticles.environment.Environment;
 
 /** Standard output that remembers why a write failed. A {@link PrintStream} only sets a flag. */
 public final class Output extends FileOutputStream {
@@ -14,7 +15,10 @@ public final class Output extends FileOutputStream {
 
     private volatile @Nullable IOException failure;
 
-    private Output() {
+    private final Environment environment;
+
+    private Output(Environment environment) {
+        this.environment = environment;
         super(FileDescriptor.out);
     }
 
@@ -23,11 +27,16 @@ public final class Output extends FileOutputStream {
         private static final long serialVersionUID = 1L;
     }
 
-    /** Takes the place of {@link System#out}, and makes both standard streams {@link Terminal escape} what is printed. */
-    public static Output install() {
-        var output = new Output();
-        System.setOut(Terminal.escaping(new BufferedOutputStream(output, BUFFER_BYTES), System.out.charset()));
-        System.setErr(Terminal.escaping(System.err, System.err.charset()));
+    /** Takes the place of standard output, and makes both standard streams {@link Terminal escape} what is printed. */
+    public static Output install(Environment environment) {
+        var output = new Output(environment);
+        environment
+                .streams()
+                .redirect(
+                        Terminal.escaping(
+                                new BufferedOutputStream(output, BUFFER_BYTES),
+                                environment.out().charset()),
+                        Terminal.escaping(environment.err(), environment.err().charset()));
         return output;
     }
 
@@ -56,14 +65,14 @@ public final class Output extends FileOutputStream {
      * @return the exit code
      */
     public int end(int exit) {
-        System.out.flush();
+        environment.out().flush();
         IOException lost = failure;
         if (lost == null) {
             return exit;
         }
         String reason = String.valueOf(lost.getMessage());
         if (!reason.toLowerCase(Locale.ROOT).contains("pipe")) {
-            System.err.println(
+            environment.note(
                     "shoal: standard output cannot be written: " + reason + ". What was printed is not whole.");
         }
         return exit == 0 ? ExitCodes.FAILURE : exit;

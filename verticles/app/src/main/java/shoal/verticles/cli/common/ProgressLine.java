@@ -1,16 +1,20 @@
 package shoal.verticles.cli.common;
 
 import java.util.Locale;
+import shoal.verticles.environment.Environment;
 
 /** How far a long write has come, on one line of standard error that is written over; nothing where that is no terminal. */
 public final class ProgressLine {
     private static final long STEP_BYTES = 64L << 20;
 
+    private final Environment environment;
     private final String what;
-    private final boolean shown = System.console() != null && System.console().isTerminal();
+    private final boolean shown;
     private long next = STEP_BYTES;
 
-    public ProgressLine(String what) {
+    public ProgressLine(Environment environment, String what) {
+        this.environment = environment;
+        shown = environment.isInteractive();
         this.what = what;
     }
 
@@ -18,13 +22,14 @@ public final class ProgressLine {
         if (shown && done >= next) {
             next = done + STEP_BYTES;
             Terminal.control(
-                    System.err, String.format(Locale.ROOT, "\r%s: %,d MiB", ErrorLine.printable(what), done >> 20));
+                    environment.err(),
+                    String.format(Locale.ROOT, "\r%s: %,d MiB", ErrorLine.printable(what), done >> 20));
         }
     }
 
     public void end() {
         if (shown && next > STEP_BYTES) {
-            Terminal.control(System.err, "\r" + " ".repeat(what.length() + 24) + "\r");
+            Terminal.control(environment.err(), "\r" + " ".repeat(what.length() + 24) + "\r");
         }
     }
 }

@@ -1,17 +1,25 @@
 package shoal.verticles.cli.common;
 
+import shoal.verticles.environment.Environment;
+
 /** Prints lines that fit the terminal. Below them it shows what is awaited, and for how many seconds. Any thread may call it. */
 public final class StatusLine {
     private static final String CLEAR = "\r\u001b[K";
 
-    private final TerminalSize size = TerminalSize.now();
+    private final Environment environment;
+    private final TerminalSize size;
     private final long sinceNanos = System.nanoTime();
     private String awaited = "";
     private boolean ticks;
 
+    public StatusLine(Environment environment) {
+        this.environment = environment;
+        size = TerminalSize.now(environment);
+    }
+
     /** @param what is cut to one line, and made printable; empty to show nothing any more */
     public synchronized void show(String what) {
-        if (!TerminalSize.isTerminal()) {
+        if (!TerminalSize.isTerminal(environment)) {
             return;
         }
         awaited = ErrorLine.printable(what);
@@ -24,9 +32,9 @@ public final class StatusLine {
 
     public synchronized void println(String text) {
         if (!awaited.isEmpty()) {
-            Terminal.control(System.out, CLEAR);
+            Terminal.control(environment.out(), CLEAR);
         }
-        System.out.println(size.wrap(text));
+        environment.println(size.wrap(text));
         if (!awaited.isEmpty()) {
             draw();
         }
@@ -51,6 +59,6 @@ public final class StatusLine {
         String line = awaited.isEmpty()
                 ? ""
                 : (awaited.length() > room ? awaited.substring(0, room) + "…" : awaited) + seconds;
-        Terminal.control(System.out, CLEAR + line + "\r");
+        Terminal.control(environment.out(), CLEAR + line + "\r");
     }
 }

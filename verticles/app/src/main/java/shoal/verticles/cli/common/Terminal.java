@@ -1,18 +1,16 @@
 package shoal.verticles.cli.common;
 
-import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.library.Windows;
-import shoal.bridge.library.WindowsConsole;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.environment.Streams;
 
 /**
  * Keeps text from steering the terminal. Names, messages and a model's words come from other machines and from files, so the
@@ -25,9 +23,6 @@ public final class Terminal {
     /** In one line of a log, a line break or a change of the writing direction could forge another. */
     private static final Pattern CONTROL_IN_LINE =
             Pattern.compile("[\\p{Cc}\\p{Zl}\\p{Zp}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}]");
-
-    private static final int FILE_TYPE_BITS = 0xf000;
-    private static final int CHARACTER_DEVICE = 0x2000;
 
     private Terminal() {}
 
@@ -58,41 +53,40 @@ public final class Terminal {
     }
 
     /** Standard output for a model's answer or prompt, in UTF-8: exact for a file or a program, and escaped for a terminal. */
-    public static PrintStream forModelText() {
-        return isDevice("/dev/stdout", WindowsConsole.OUTPUT)
-                ? escaping(System.out, StandardCharsets.UTF_8)
-                : new PrintStream(System.out, true, StandardCharsets.UTF_8);
+    public static PrintStream forModelText(Environment environment) {
+        return isDevice(environment, Streams.Kind.OUTPUT)
+                ? escaping(environment.out(), StandardCharsets.UTF_8)
+                : new PrintStream(environment.out(), true, StandardCharsets.UTF_8);
     }
 
-    public static boolean isInputTyped() {
-        return isDevice("/dev/stdin", WindowsConsole.INPUT);
+    /** Prints on standard output, in lines that fit the terminal. */
+    public static void printWrapped(Environment environment, String text) {
+        environment.println(TerminalSize.now(environment).wrap(text));
+    }
+
+    /** The same on standard error. */
+    public static void noteWrapped(Environment environment, String text) {
+        environment.note(TerminalSize.now(environment).wrap(text));
+    }
+
+    public static boolean isInputTyped(Environment environment) {
+        return isDevice(environment, Streams.Kind.INPUT);
     }
 
     /** Java's console is missing as soon as one of input and output is a pipe, even if the other is a terminal. */
-    private static boolean isDevice(String stream, WindowsConsole onWindows) {
-        return System.console() != null && System.console().isTerminal() || isOwnDevice(stream, onWindows);
+    private static boolean isDevice(Environment environment, Streams.Kind stream) {
+        return environment.isInteractive() || environment.streams().isDevice(stream);
     }
 
     /** Whether a terminal that obeys control sequences shows standard output, wherever the input comes from. */
-    public static boolean showsOutput() {
-        return isDevice("/dev/stdout", WindowsConsole.OUTPUT) && !"dumb".equals(System.getenv("TERM"));
+    public static boolean showsOutput(Environment environment) {
+        return isDevice(environment, Streams.Kind.OUTPUT)
+                && !"dumb".equals(environment.variables().get(Variable.TERM.name()));
     }
 
     /** Whether it shows standard error too. */
-    public static boolean showsErrors() {
-        return showsOutput() && isOwnDevice("/dev/stderr", WindowsConsole.ERROR);
-    }
-
-    private static boolean isOwnDevice(String stream, WindowsConsole onWindows) {
-        try {
-            if (Windows.IS_HERE) {
-                return onWindows.isConsole();
-            }
-            return Files.getAttribute(Path.of(stream), "unix:mode") instanceof Integer mode
-                    && (mode & FILE_TYPE_BITS) == CHARACTER_DEVICE;
-        } catch (IOException | UnsupportedOperationException | IllegalArgumentException unknown) {
-            return false;
-        }
+    public static boolean showsErrors(Environment environment) {
+        return showsOutput(environment) && environment.streams().isDevice(Streams.Kind.ERROR);
     }
 
     /** In a subclass, {@code println}, {@code printf} and {@code append} all end in these methods. */

@@ -9,19 +9,22 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import shoal.bridge.library.Windows;
 import shoal.bridge.library.WindowsConsole;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 
 /** How much the terminal shows at once. */
 public record TerminalSize(int rows, int columns) {
     private static final TerminalSize USUAL = new TerminalSize(24, 80);
     private static final long MEASURE_NANOS = 500_000_000;
 
-    public static boolean isTerminal() {
-        return System.console() != null && System.console().isTerminal() && !"dumb".equals(System.getenv("TERM"));
+    public static boolean isTerminal(Environment environment) {
+        return environment.isInteractive()
+                && !"dumb".equals(environment.variables().get(Variable.TERM.name()));
     }
 
     /** A file or a program takes lines of any length. */
-    public static TerminalSize now() {
-        return isTerminal()
+    public static TerminalSize now(Environment environment) {
+        return isTerminal(environment)
                 ? measure(ProcessBuilder.Redirect.INHERIT)
                 : new TerminalSize(Integer.MAX_VALUE, Integer.MAX_VALUE);
     }

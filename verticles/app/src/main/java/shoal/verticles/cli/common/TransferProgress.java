@@ -6,6 +6,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -27,9 +29,10 @@ public final class TransferProgress {
     private static final long BAR_NANOS = 100_000_000L;
     private static final long RATE_NANOS = 5_000_000_000L;
 
+    private final Environment environment;
     private final boolean json;
-    private final boolean drawing = System.console() != null && System.console().isTerminal();
-    private final boolean cuts = System.getenv("TERM") != null;
+    private final boolean drawing;
+    private final boolean cuts;
     private final long startNanos = System.nanoTime();
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
     private long toldNanos = Long.MIN_VALUE;
@@ -43,12 +46,15 @@ public final class TransferProgress {
 
     private record Sample(long nanos, long done) {}
 
-    public TransferProgress(boolean json) {
+    public TransferProgress(Environment environment, boolean json) {
+        this.environment = environment;
+        drawing = environment.isInteractive();
+        cuts = environment.variables().get(Variable.TERM.name()) != null;
         this.json = json;
         if (drawing && !json) {
-            Runtime.getRuntime()
-                    .addShutdownHook(
-                            new Thread(this::end)); // After Ctrl-C, the shell's prompt must start on a new line.
+            environment
+                    .lifetime()
+                    .atExit("progress", this::end); // After Ctrl-C, the shell's prompt must start on a new line.
         }
     }
 
@@ -71,7 +77,7 @@ public final class TransferProgress {
     /** Prints a line, on a terminal only. */
     public synchronized void remark(String line) {
         if (drawing && !json && !ended) {
-            System.err.println(line);
+            environment.note(line);
         }
     }
 
@@ -113,10 +119,10 @@ public final class TransferProgress {
             if (!bytes.isEmpty()) {
                 line.put("bytes", bytes);
             }
-            System.out.println(JsonMapper.shared().writeValueAsString(line));
+            environment.println(JsonMapper.shared().writeValueAsString(line));
         } else if (drawing) {
             String bar = bar(ErrorLine.printable(file), done, size, rate, left);
-            Terminal.control(System.err, cuts ? "\r" + CUT + bar + WRAP : "\r" + bar);
+            Terminal.control(environment.err(), cuts ? "\r" + CUT + bar + WRAP : "\r" + bar);
             drawn = true;
         }
     }
@@ -199,7 +205,7 @@ public final class TransferProgress {
         name = null;
         again = null;
         if (drawn) {
-            System.err.println();
+            environment.err().println();
             drawn = false;
         }
     }

@@ -15,6 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
@@ -25,6 +26,7 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.NativeQuic;
@@ -68,28 +70,43 @@ public final class CommandPeer implements AutoCloseable {
      * @param settings the profile, apart from the store's directory
      */
     static CommandPeer open(
-            Path storeDirectory, @Nullable Endpoint bind, @Nullable Path secretFile, ProfileReader settings)
+            Environment environment,
+            Path storeDirectory,
+            @Nullable Endpoint bind,
+            @Nullable Path secretFile,
+            ProfileReader settings)
             throws IOException {
-        return open(storeDirectory, bind, secretFile, settings, newIdentity());
+        return open(environment, storeDirectory, bind, secretFile, settings, newIdentity());
     }
 
     /** The same. @param settings {@code key=value} of the profile */
     static CommandPeer open(
-            Path storeDirectory, @Nullable Endpoint bind, @Nullable Path secretFile, List<String> settings)
+            Environment environment,
+            Path storeDirectory,
+            @Nullable Endpoint bind,
+            @Nullable Path secretFile,
+            List<String> settings)
             throws IOException {
-        var reader = new ProfileReader();
+        var reader = environment.profileReader();
         settings.forEach(reader::set);
-        return open(storeDirectory, bind, secretFile, reader);
+        return open(environment, storeDirectory, bind, secretFile, reader);
     }
 
     /** Opens a client that peers know by a lasting key. */
-    static CommandPeer open(Path storeDirectory, @Nullable Path secretFile, Identity identity) throws IOException {
-        return open(storeDirectory, null, secretFile, new ProfileReader(), CompletableFuture.completedFuture(identity));
+    static CommandPeer open(Environment environment, Path storeDirectory, @Nullable Path secretFile, Identity identity)
+            throws IOException {
+        return open(
+                environment,
+                storeDirectory,
+                null,
+                secretFile,
+                environment.profileReader(),
+                CompletableFuture.completedFuture(identity));
     }
 
     /** Makes a temporary directory that is deleted when the process ends, also by a signal. */
-    static Path passingDirectory(String prefix) throws IOException {
-        return passingDirectory(Path.of(System.getProperty("java.io.tmpdir")), prefix);
+    static Path passingDirectory(Environment environment, String prefix) throws IOException {
+        return passingDirectory(environment.temporaryDirectory(), prefix);
     }
 
     /** Makes a temporary directory below a parent. */
@@ -111,7 +128,8 @@ public final class CommandPeer implements AutoCloseable {
                 Files.deleteIfExists(path);
             }
         } catch (IOException leftBehind) {
-            System.err.println("shoal: " + directory + " could not be deleted: " + leftBehind.getMessage());
+            LoggerFactory.getLogger(CommandPeer.class)
+                    .warn("{} could not be deleted: {}", directory, leftBehind.getMessage());
         }
     }
 
@@ -137,6 +155,7 @@ public final class CommandPeer implements AutoCloseable {
     }
 
     private static CommandPeer open(
+            Environment environment,
             Path storeDirectory,
             @Nullable Endpoint bind,
             @Nullable Path secretFile,
@@ -171,7 +190,9 @@ public final class CommandPeer implements AutoCloseable {
                     "",
                     secret,
                     "shoal " + Version.number(),
-                    QuicEndpoint.PROTOCOL);
+                    QuicEndpoint.PROTOCOL,
+                    null,
+                    environment.localSecret());
             QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(vertx, identity.join(), said));
             return new CommandPeer(vertx, store, endpoint, bus, profile);
         } catch (RuntimeException failure) {

@@ -12,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Hash256;
 import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.web.WebClient;
@@ -27,7 +29,7 @@ public final class DownloadRehearsal {
 
     private DownloadRehearsal() {}
 
-    public static void run(Path directory) throws IOException {
+    public static void run(Environment environment, Path directory) throws IOException {
         Identity identity = Identity.create("localhost");
         Path trusted = Files.writeString(directory.resolve("trusted.pem"), identity.certificatePem());
         HttpsServer server = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -53,11 +55,22 @@ public final class DownloadRehearsal {
         server.start();
         try {
             String origin = "https://localhost:" + server.getAddress().getPort();
-            Map<String, String> environment =
-                    Map.of("SSL_CERT_FILE", trusted.toString(), "HF_ENDPOINT", origin, "HF_HOME", directory.toString());
-            new WebDownload(URI.create(origin + "/download"), directory, directory, 0, new TransferProgress(false))
-                    .run(new WebClient(environment, new HubToken(environment)));
-            Models.resolve("hf.co/shoal/rehearsal", environment);
+            Map<String, String> variables = Map.of(
+                    Variable.SSL_CERT_FILE.name(),
+                    trusted.toString(),
+                    Variable.HF_ENDPOINT.name(),
+                    origin,
+                    Variable.HF_HOME.name(),
+                    directory.toString());
+            new WebDownload(
+                            environment,
+                            URI.create(origin + "/download"),
+                            directory,
+                            directory,
+                            0,
+                            new TransferProgress(environment, false))
+                    .run(new WebClient(variables, new HubToken(variables)));
+            Models.resolve("hf.co/shoal/rehearsal", environment.withVariables(variables));
         } finally {
             server.stop(0);
         }

@@ -46,10 +46,10 @@ import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.client.Blocking;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -186,6 +186,12 @@ public final class FetchCommand implements Callable<Integer> {
     @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
     private @Nullable Path secretFile;
 
+    private final Environment environment;
+
+    FetchCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     record Target(Hash256 hash, @Nullable String name) {}
 
     /** An option consumes arguments only while they convert, so the name of the file may follow the addresses. */
@@ -201,12 +207,18 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     private static final class Folder implements ITypeConverter<Path> {
+        private final Environment environment;
+
+        Folder(Environment environment) {
+            this.environment = environment;
+        }
+
         @Override
         public Path convert(String text) {
-            if (!Files.isDirectory(Home.path(text))) {
+            if (!Files.isDirectory(environment.path(text))) {
                 throw new TypeConversionException("'" + text + "' is no directory");
             }
-            return Home.path(text);
+            return environment.path(text);
         }
     }
 
@@ -223,7 +235,7 @@ public final class FetchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        var progress = new TransferProgress(json);
+        var progress = new TransferProgress(environment, json);
         if (WebAddress.isMeant(what)) {
             return fetchAddress(WebAddress.parse(what), progress);
         }
@@ -247,7 +259,8 @@ public final class FetchCommand implements Callable<Integer> {
         }
         WebClient web = webClient(webSeeds);
         Files.createDirectories(out);
-        try (CommandPeer peer = CommandPeer.open(out.resolve(".shoal"), listenAt(origins), secretFile, settings)) {
+        try (CommandPeer peer =
+                CommandPeer.open(environment, out.resolve(".shoal"), listenAt(origins), secretFile, settings)) {
             Target target = link != null ? target(link) : target(peer, origins);
             // The file may be there already, and then no peer is asked.
             if (target != null && target.name != null && link != null) {
@@ -263,13 +276,13 @@ public final class FetchCommand implements Callable<Integer> {
                             now.size(),
                             Local.Source.named(now.bytesBySource())));
             ConsoleLog.onlyWarnings(
-                    PieceServerVerticle.class.getPackageName()); // Its list of files is not needed here.
-            ConsoleLog.onlyWarnings(TorrentVerticle.class.getPackageName());
+                    environment, PieceServerVerticle.class.getPackageName()); // Its list of files is not needed here.
+            ConsoleLog.onlyWarnings(environment, TorrentVerticle.class.getPackageName());
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
             var serving = new ArrayList<>(List.of(Blocking.await(
                     peer.deploy(server)))); // The pieces that have arrived are served to other downloaders.
             Blocking.await(peer.deploy(new PieceFetcherVerticle(
-                    peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
+                    environment, peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
             if (lookIn.isEmpty()) { // Otherwise the fetcher may be busy verifying local data.
                 String idle = "No source has sent any data yet. Shoal tries for " + stallSeconds
                         + " s in all; Ctrl-C ends it.";
@@ -283,8 +296,8 @@ public final class FetchCommand implements Callable<Integer> {
                     if (swarm.isPublic()) {
                         progress.remark(Links.WHAT_OTHERS_SEE);
                     }
-                    serving.addFirst(
-                            Blocking.await(peer.deploy(TorrentVerticle.forLinks(peer.store, peer.bus, peer.profile))));
+                    serving.addFirst(Blocking.await(
+                            peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile))));
                     for (Metainfo file : open(peer, link)) {
                         fetched.add(fetch(peer, file, part));
                     }
@@ -368,8 +381,10 @@ public final class FetchCommand implements Callable<Integer> {
         if (torrent != null) {
             link = withTorrent(Links.read(torrent), hash);
         } else if (MagnetLink.isMeant(what)
-                || Links.isMeant(what) && (from.isEmpty() || Files.exists(Home.path(what)))) {
-            link = Links.read(what); // Peers may list a .torrent file too, which is meant if there is none here.
+                || Links.isMeant(what) && (from.isEmpty() || Files.exists(environment.path(what)))) {
+            link = Links.read(
+                    what,
+                    environment::path); // Peers may list a .torrent file too, which is meant if there is none here.
         } else if ((swarm.isPublic() || !clients.isEmpty()) && hash.matches("[0-9a-f]{40}|[0-9a-f]{64}")) {
             link = TorrentLink.parseMagnet("magnet:?xt=urn:" + (hash.length() == 40 ? "btih:" : "btmh:1220") + hash);
         }
@@ -404,7 +419,7 @@ public final class FetchCommand implements Callable<Integer> {
 
     /** @param typed the addresses that get the token; those inside a link or a torrent were not chosen by the user */
     private WebClient webClient(List<URI> typed) throws IOException {
-        Tokens tokens = new HubToken(System.getenv());
+        Tokens tokens = new HubToken(environment.variables());
         if (tokenFile != null) {
             if (typed.isEmpty()) {
                 throw new MalformedException("--token-file has no server to go to. Name it with --web-seed.");
@@ -417,12 +432,12 @@ public final class FetchCommand implements Callable<Integer> {
                 tokens = tokens.with(address, token);
             }
         }
-        return new WebClient(System.getenv(), tokens);
+        return new WebClient(environment.variables(), tokens);
     }
 
     /** Builds the profile. Defaults are valid, so only the options that were given are checked. */
     private ProfileReader settings(List<String> servers) {
-        var settings = new ProfileReader();
+        var settings = environment.profileReader();
         if (stallSeconds != STALL_SECONDS) {
             settings.option("--stall-seconds", "torrent.stallSeconds", stallSeconds);
         }
@@ -470,7 +485,7 @@ public final class FetchCommand implements Callable<Integer> {
         WebDownload.Done done;
         try {
             long limit = rate == 0 ? peerRate : peerRate == 0 ? rate : Math.min(rate, peerRate);
-            done = new WebDownload(address, out, out.resolve(".shoal"), limit, progress)
+            done = new WebDownload(environment, address, out, out.resolve(".shoal"), limit, progress)
                     .run(webClient(List.of(address)));
         } finally {
             progress.endLine();
@@ -510,9 +525,11 @@ public final class FetchCommand implements Callable<Integer> {
             if (proof == Proof.SHA1) {
                 done.put("verified_by", "sha1");
             }
-            System.out.println(JsonMapper.shared().writeValueAsString(done));
+            environment.println(JsonMapper.shared().writeValueAsString(done));
         } else {
-            System.out.printf(Locale.ROOT, "%s: %,d bytes in %.1f s%s%s%n", path, size, seconds, proof.words, note);
+            environment
+                    .out()
+                    .printf(Locale.ROOT, "%s: %,d bytes in %.1f s%s%s%n", path, size, seconds, proof.words, note);
         }
     }
 

@@ -12,9 +12,11 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 
 /** The profile keys that a link is fetched with, and whether the user has allowed torrent.public. */
 public final class LinkAccess {
+    private final Environment environment;
     private final Consumer<ProfileReader> keys;
     private final @Nullable String remedy;
     private final boolean mayAsk;
@@ -24,15 +26,16 @@ public final class LinkAccess {
      * @param remedy ends the line that refuses a link which needs torrent.public; null for a command that takes --public
      * @param mayAsk whether a user at a terminal is asked instead
      */
-    public LinkAccess(Consumer<ProfileReader> keys, @Nullable String remedy, boolean mayAsk) {
+    public LinkAccess(Environment environment, Consumer<ProfileReader> keys, @Nullable String remedy, boolean mayAsk) {
+        this.environment = environment;
         this.keys = keys;
         this.remedy = remedy;
         this.mayAsk = mayAsk;
     }
 
     /** For commands without options for links. */
-    static LinkAccess usual() {
-        return new LinkAccess(_ -> {}, "Fetch it first with shoal fetch --public.", true);
+    static LinkAccess usual(Environment environment) {
+        return new LinkAccess(environment, _ -> {}, "Fetch it first with shoal fetch --public.", true);
     }
 
     /** Whether the user has answered yes. */
@@ -41,7 +44,7 @@ public final class LinkAccess {
     }
 
     ProfileReader settings() {
-        var reader = new ProfileReader();
+        var reader = environment.profileReader();
         keys.accept(reader);
         return granted ? reader.option("the answer", "torrent.public", true) : reader;
     }
@@ -55,15 +58,16 @@ public final class LinkAccess {
         boolean mayBeCut = link.info() == null && link.trackers().isEmpty();
         String why = link.label() + " is not on this machine, and its link names no peer (x.pe=) or web seed (ws=)"
                 + (mayBeCut ? "; outside quotes a shell cuts a link at the first &. " : ". ");
-        Console console = System.console();
+        Console console = environment.streams().console();
         if (!mayAsk || console == null || !console.isTerminal()) {
             throw new ProfileException(
                     why + (remedy == null ? Links.publicRemedy(link) : remedy + " " + Links.WHAT_OTHERS_SEE));
         }
-        System.err.print(
-                ErrorLine.printable(why) + "\n" + Links.WHAT_OTHERS_SEE + "\nLook for peers in public? [y/N] ");
-        System.err.flush();
-        String answer = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
+        environment
+                .err()
+                .print(ErrorLine.printable(why) + "\n" + Links.WHAT_OTHERS_SEE + "\nLook for peers in public? [y/N] ");
+        environment.err().flush();
+        String answer = new BufferedReader(new InputStreamReader(environment.in(), StandardCharsets.UTF_8)).readLine();
         granted = answer != null && answer.strip().matches("(?i)y|yes");
         if (!granted) {
             throw new ProfileException(

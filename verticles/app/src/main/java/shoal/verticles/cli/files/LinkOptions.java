@@ -3,6 +3,7 @@ package shoal.verticles.cli.files;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.verticles.config.Links;
+import shoal.verticles.environment.Environment;
 
 /** How a model is fetched from a magnet link or a .torrent file. */
 public final class LinkOptions {
@@ -15,8 +16,15 @@ public final class LinkOptions {
             description = "Give a link's download up when nothing has come for so long (default: 120).")
     private @Nullable Integer stallSeconds;
 
+    private final Environment environment;
+
+    LinkOptions(Environment environment) {
+        this.environment = environment;
+    }
+
     LinkAccess access() {
         return new LinkAccess(
+                environment,
                 reader -> {
                     if (isPublic) {
                         reader.option("--public", "torrent.public", true);

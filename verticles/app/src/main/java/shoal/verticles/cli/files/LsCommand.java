@@ -15,6 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.LibraryModel;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.store.StoreCatalog;
@@ -39,11 +40,18 @@ public final class LsCommand implements Callable<Integer> {
             description = "Also list the models of Hugging Face's cache, Ollama, LM Studio and llama.cpp.")
     private boolean withOthers;
 
+    private final Environment environment;
+
+    LsCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
-        List<LibraryModel> others = withOthers ? new ModelLibraries(System.getenv()).models() : List.of();
+        List<LibraryModel> others = withOthers ? new ModelLibraries(environment.variables()).models() : List.of();
         List<StoreCatalog> catalogs = store.isAbsent()
-                ? List.of(StoreCatalog.absent(StoredModels.of(System.getenv()).root()))
+                ? List.of(StoreCatalog.absent(
+                        StoredModels.of(environment.variables()).root()))
                 : store.catalogs();
         // A checkout has no store in most folders, and its swarm's then stands for all.
         StoreCatalog catalog = catalogs.stream()
@@ -73,53 +81,59 @@ public final class LsCommand implements Callable<Integer> {
                         "other_programs",
                         others.stream().map(LsCommand::described).toList());
             }
-            System.out.println(JsonMapper.shared().writeValueAsString(all));
+            environment.println(JsonMapper.shared().writeValueAsString(all));
             return CommandLine.ExitCode.OK;
         }
         for (StoreCatalog.Item item : items) {
-            System.out.printf(
-                    Locale.ROOT,
-                    "%-40s %15s  %s  %s%s%s%n",
-                    item.metainfo().name(),
-                    item.isWhole()
-                            ? String.format(Locale.ROOT, "%,d", item.heldBytes())
-                            : String.format(
-                                    Locale.ROOT,
-                                    "%,d of %,d",
-                                    item.heldBytes(),
-                                    item.metainfo().length()),
-                    item.metainfo().infoHash().toHex().substring(0, 16),
-                    item.pinned() ? "pinned " : "",
-                    item.elsewhere() ? "at " + item.path() + " " : "",
-                    item.users().isEmpty() ? "" : "used for " + String.join(", ", item.users()));
+            environment
+                    .out()
+                    .printf(
+                            Locale.ROOT,
+                            "%-40s %15s  %s  %s%s%s%n",
+                            item.metainfo().name(),
+                            item.isWhole()
+                                    ? String.format(Locale.ROOT, "%,d", item.heldBytes())
+                                    : String.format(
+                                            Locale.ROOT,
+                                            "%,d of %,d",
+                                            item.heldBytes(),
+                                            item.metainfo().length()),
+                            item.metainfo().infoHash().toHex().substring(0, 16),
+                            item.pinned() ? "pinned " : "",
+                            item.elsewhere() ? "at " + item.path() + " " : "",
+                            item.users().isEmpty() ? "" : "used for " + String.join(", ", item.users()));
         }
         for (WebPart.Left left : fromWeb) {
-            System.out.printf(
-                    Locale.ROOT,
-                    "%-40s %15s  %s  from %s%n",
-                    left.name(),
-                    left.size() < 0
-                            ? String.format(Locale.ROOT, "%,d of ?", left.heldBytes())
-                            : String.format(Locale.ROOT, "%,d of %,d", left.heldBytes(), left.size()),
-                    left.hash().substring(0, 16),
-                    left.address());
+            environment
+                    .out()
+                    .printf(
+                            Locale.ROOT,
+                            "%-40s %15s  %s  from %s%n",
+                            left.name(),
+                            left.size() < 0
+                                    ? String.format(Locale.ROOT, "%,d of ?", left.heldBytes())
+                                    : String.format(Locale.ROOT, "%,d of %,d", left.heldBytes(), left.size()),
+                            left.hash().substring(0, 16),
+                            left.address());
         }
         long linked = items.stream()
                 .filter(StoreCatalog.Item::elsewhere)
                 .mapToLong(StoreCatalog.Item::heldBytes)
                 .sum();
-        System.out.printf(
-                Locale.ROOT,
-                "%d %s, %s%,d bytes in %s%s%n",
-                items.size() + fromWeb.size(),
-                items.size() + fromWeb.size() == 1 ? "file" : "files",
-                linked == 0 ? "" : String.format(Locale.ROOT, "%,d bytes in other folders and ", linked),
-                own,
-                catalog.root(),
-                catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
+        environment
+                .out()
+                .printf(
+                        Locale.ROOT,
+                        "%d %s, %s%,d bytes in %s%s%n",
+                        items.size() + fromWeb.size(),
+                        items.size() + fromWeb.size() == 1 ? "file" : "files",
+                        linked == 0 ? "" : String.format(Locale.ROOT, "%,d bytes in other folders and ", linked),
+                        own,
+                        catalog.root(),
+                        catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
         boolean isOfMachine = Files.exists(catalog.root().resolve("swarm.json")); // Then those below are its roles'.
         for (Path below : isOfMachine ? List.<Path>of() : catalog.storesBelow()) {
-            System.out.println("another store lies below: shoal ls --store " + below);
+            environment.println("another store lies below: shoal ls --store " + below);
         }
         if (withOthers) {
             print(others);
@@ -127,18 +141,20 @@ public final class LsCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private static void print(List<LibraryModel> models) {
-        System.out.println();
+    private void print(List<LibraryModel> models) {
+        environment.out().println();
         for (LibraryModel model : models) {
-            System.out.printf(
-                    Locale.ROOT,
-                    "%-12s %,15d  %s%s%n",
-                    model.program(),
-                    model.size(),
-                    ErrorLine.printable(model.name()),
-                    model.projector() == null ? "" : "  (with a projector)");
+            environment
+                    .out()
+                    .printf(
+                            Locale.ROOT,
+                            "%-12s %,15d  %s%s%n",
+                            model.program(),
+                            model.size(),
+                            ErrorLine.printable(model.name()),
+                            model.projector() == null ? "" : "  (with a projector)");
         }
-        System.out.println(models.size() + " in other programs' folders");
+        environment.println(models.size() + " in other programs' folders");
     }
 
     private static Map<String, Object> described(LibraryModel model) {

@@ -28,9 +28,10 @@ import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.client.Blocking;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -46,12 +47,12 @@ import shoal.verticles.web.WebClient;
 final class MagnetModel {
     private final TorrentLink link;
     private final String name;
-    private final Map<String, String> environment;
+    private final Environment environment;
     private final LinkAccess access;
     private final TransferProgress progress;
     private final List<Path> others = new ArrayList<>();
 
-    MagnetModel(TorrentLink link, Map<String, String> environment, LinkAccess access, TransferProgress progress) {
+    MagnetModel(TorrentLink link, Environment environment, LinkAccess access, TransferProgress progress) {
         this.link = link;
         this.environment = environment;
         this.access = access;
@@ -65,7 +66,7 @@ final class MagnetModel {
      * @param early whether to return as soon as the header is here, where the model allows that
      */
     FoundModel find(@Nullable Path store, boolean early) throws IOException {
-        StoredModels stored = StoredModels.of(environment);
+        StoredModels stored = StoredModels.of(environment.variables());
         for (StoreCatalog.Item item : stored.itemsWithSwarms()) {
             if (item.isWhole() && isMeant(item.metainfo())) {
                 return new FoundModel(item.path());
@@ -74,8 +75,10 @@ final class MagnetModel {
                 others.add(item.path());
             }
         }
-        others.addAll(GgufListing.flat(Path.of("").toAbsolutePath()).files().keySet());
-        others.addAll(new ModelLibraries(environment).files());
+        others.addAll(GgufListing.flat(environment.workingDirectory().toAbsolutePath())
+                .files()
+                .keySet());
+        others.addAll(new ModelLibraries(environment.variables()).files());
         Path directory = store == null ? stored.writable() : store;
         if (Links.needsPublic(link) && !access.isPublic()) {
             try {
@@ -109,8 +112,9 @@ final class MagnetModel {
     }
 
     private FoundModel fetch(Path store, ProfileReader settings, boolean early) throws IOException {
-        String secret = environment.getOrDefault("SHOAL_SECRET_FILE", "").strip();
-        CommandPeer peer = CommandPeer.open(store, null, secret.isEmpty() ? null : Home.path(secret), settings);
+        String secret = Variable.SHOAL_SECRET_FILE.in(environment.variables()).strip();
+        CommandPeer peer = CommandPeer.open(
+                environment, store, null, secret.isEmpty() ? null : environment.path(secret), settings);
         FoundModel found = null;
         try {
             identify(peer.store);
@@ -140,15 +144,15 @@ final class MagnetModel {
     }
 
     private FoundModel fetch(CommandPeer peer, boolean early) throws IOException {
-        ConsoleLog.onlyWarnings(TorrentVerticle.class.getPackageName());
+        ConsoleLog.onlyWarnings(environment, TorrentVerticle.class.getPackageName());
         long quiet = peer.vertx.setTimer(
                 FetchCommand.QUIET_MILLIS,
                 _ -> progress.tellIfIdle("The model's header has not arrived yet. Ctrl-C ends the wait."));
-        var web = new WebClient(environment, new HubToken(environment));
+        var web = new WebClient(environment.variables(), new HubToken(environment.variables()));
         Blocking.await(peer.deploy(new PieceFetcherVerticle(
                         peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
                 .alsoFrom(List.of(link))));
-        Blocking.await(peer.deploy(TorrentVerticle.forLinks(peer.store, peer.bus, peer.profile)));
+        Blocking.await(peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile)));
         List<Metainfo> files = Blocking.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
         Metainfo first = files.getFirst();
         if (early && !first.isProvisional()) {
@@ -165,7 +169,7 @@ final class MagnetModel {
                                 .find(file.piecesRoot())
                                 .map(StoredFile::isWhole)
                                 .orElse(false))) {
-            System.err.println(
+            environment.note(
                     first.isProvisional()
                             ? "This torrent has only SHA-1 hashes, so its file is fetched and confirmed whole before it is used."
                             : "This model has " + files.size()

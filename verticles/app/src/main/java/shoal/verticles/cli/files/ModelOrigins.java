@@ -3,7 +3,6 @@ package shoal.verticles.cli.files;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
@@ -14,6 +13,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.CacheRepair;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.store.FileHasher;
@@ -34,11 +34,11 @@ public final class ModelOrigins {
         public void progress(String file, long done, long total) {}
     };
 
-    private final Map<String, String> environment;
+    private final Environment environment;
     private final FileHasher hasher;
     private final Set<Hash256> begun = ConcurrentHashMap.newKeySet();
 
-    public ModelOrigins(Map<String, String> environment) {
+    public ModelOrigins(Environment environment) {
         this.environment = environment;
         hasher = new FileHasher(BlockHashers.best());
     }
@@ -57,7 +57,8 @@ public final class ModelOrigins {
             var repair = new FileRepair(damaged.toRealPath(), check);
             boolean isSound = check.wrongRanges(repair.file()).isEmpty();
             if (!isSound
-                    && (WebModel.restore(repair, environment) || new CacheRepair(environment, QUIET).restore(repair))) {
+                    && (WebModel.restore(repair, environment)
+                            || new CacheRepair(environment.variables(), QUIET).restore(repair))) {
                 LOG.warn("{} is sound again.", repair.file());
                 isSound = true;
             }

@@ -18,8 +18,8 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.cli.machine.ListedModel;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Links;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.hub.ModelPreview;
@@ -28,7 +28,7 @@ import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.power.SleepLock;
 import shoal.verticles.web.Retries;
 
-/** Resolves model names for commands and benches, with this process' environment and with progress on standard error. */
+/** Resolves model names for commands and benches, with progress on standard error. */
 public final class Models {
     /** The help text of an option that takes a model. */
     public static final String HELP =
@@ -38,23 +38,23 @@ public final class Models {
     private Models() {}
 
     /** As {@link ModelResolver#resolve}, and also for web addresses, magnet links, torrents and names in the store. */
-    public static Path resolve(String name) throws IOException {
-        return resolve(name, System.getenv());
-    }
-
-    static Path resolve(String name, Map<String, String> environment) throws IOException {
+    public static Path resolve(String name, Environment environment) throws IOException {
         return resolve(name, environment, Duration.ZERO);
     }
 
     /** @param patience how long a download that has begun waits for a network that has gone */
-    private static Path resolve(String name, Map<String, String> environment, Duration patience) throws IOException {
-        try (var display = new Display(patience)) {
+    private static Path resolve(String name, Environment environment, Duration patience) throws IOException {
+        try (var display = new Display(environment, patience)) {
             if (Links.isMeant(name)) {
-                return new MagnetModel(Links.read(name), environment, LinkAccess.usual(), display.bar)
+                return new MagnetModel(
+                                Links.read(name, environment::path),
+                                environment,
+                                LinkAccess.usual(environment),
+                                display.bar)
                         .find(null, false)
                         .path();
             }
-            var resolver = new ModelResolver(environment, display);
+            var resolver = new ModelResolver(environment.variables(), display);
             if (resolver.isElsewhere(name)) {
                 return WebModel.resolve(name, environment, display.bar, display);
             }
@@ -84,15 +84,15 @@ public final class Models {
     }
 
     /** As {@link ModelResolver#preview}. The file of a link, or of a web address outside the hub, is downloaded for it. */
-    public static ModelPreview preview(String name, Map<String, String> environment) throws IOException {
+    public static ModelPreview preview(String name, Environment environment) throws IOException {
         return preview(name, environment, null);
     }
 
     /** @param machine whose swarm's names count; null for the user's own */
-    public static ModelPreview preview(String name, Map<String, String> environment, @Nullable MachineStore machine)
+    public static ModelPreview preview(String name, Environment environment, @Nullable MachineStore machine)
             throws IOException {
-        try (var display = new Display()) {
-            var resolver = new ModelResolver(environment, display);
+        try (var display = new Display(environment)) {
+            var resolver = new ModelResolver(environment.variables(), display);
             if (ofSwarm(name, environment, machine) instanceof ListedModel listed) {
                 if (listed.preview().orElse(null) instanceof ModelPreview preview) {
                     return preview;
@@ -108,30 +108,34 @@ public final class Models {
         }
     }
 
-    private static @Nullable ListedModel ofSwarm(String name, Map<String, String> environment) throws IOException {
+    private static @Nullable ListedModel ofSwarm(String name, Environment environment) throws IOException {
         return ofSwarm(name, environment, null);
     }
 
     /** A path wins over the swarm's model of that name. */
-    private static @Nullable ListedModel ofSwarm(
-            String name, Map<String, String> environment, @Nullable MachineStore given) throws IOException {
-        if (ModelResolver.isPath(name)) {
+    private static @Nullable ListedModel ofSwarm(String name, Environment environment, @Nullable MachineStore given)
+            throws IOException {
+        if (ModelResolver.isPath(name, environment::path)) {
             return null;
         }
         MachineStore machine = given != null
                 ? given
-                : MachineStore.find(DefaultStore.of(environment).machineRoot(), MachineStore.OWNER, MachineStore.MEMBER)
+                : MachineStore.find(
+                                environment,
+                                environment.defaultStore().machineRoot(),
+                                MachineStore.OWNER,
+                                MachineStore.MEMBER)
                         .orElse(null);
         return machine == null ? null : ListedModel.find(machine, name);
     }
 
-    private static @Nullable Path stored(String name, Map<String, String> environment) throws IOException {
+    private static @Nullable Path stored(String name, Environment environment) throws IOException {
         boolean mayBeStored = !name.contains("/") && !new File(name).exists();
-        return mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
+        return mayBeStored ? StoredModels.of(environment.variables()).find(name.strip()) : null;
     }
 
     /** What a command that computes the model itself applies: its own preset, over the catalogue's sampling. */
-    public static ModelPreset preset(String name, Map<String, String> environment) throws IOException {
+    public static ModelPreset preset(String name, Environment environment) throws IOException {
         String source = !Links.isMeant(name) && ofSwarm(name, environment) instanceof ListedModel listed
                 ? listed.entry().source()
                 : ModelName.withoutSecrets(name);
@@ -139,7 +143,7 @@ public final class Models {
     }
 
     /** As {@link ModelResolver#preset}. */
-    public static ModelPreset ownPreset(String name, Map<String, String> environment) throws IOException {
+    public static ModelPreset ownPreset(String name, Environment environment) throws IOException {
         if (Links.isMeant(name) || WebAddress.isMeant(name) || stored(name, environment) != null) {
             return ModelPreset.NONE;
         }
@@ -147,50 +151,53 @@ public final class Models {
                 && listed.entry().isCopy()) {
             return listed.entry().preset();
         }
-        try (var display = new Display()) {
-            return new ModelResolver(environment, display).preset(name);
+        try (var display = new Display(environment)) {
+            return new ModelResolver(environment.variables(), display).preset(name);
         }
     }
 
     /** As {@link #resolve}, but a link's model is returned as soon as its header is here. */
-    public static FoundModel find(String name, LinkOptions options) throws IOException {
-        return find(name, System.getenv(), options.access(), null);
+    public static FoundModel find(Environment environment, String name, LinkOptions options) throws IOException {
+        return find(name, environment, options.access(), null);
     }
 
     /** @param store where a link's model is fetched to; null for the default one */
-    public static FoundModel find(String name, Map<String, String> environment, LinkAccess access, @Nullable Path store)
+    public static FoundModel find(String name, Environment environment, LinkAccess access, @Nullable Path store)
             throws IOException {
         if (!Links.isMeant(name)) {
             return new FoundModel(resolve(name, environment));
         }
-        try (var display = new Display()) {
-            return new MagnetModel(Links.read(name), environment, access, display.bar).find(store, true);
+        try (var display = new Display(environment)) {
+            return new MagnetModel(Links.read(name, environment::path), environment, access, display.bar)
+                    .find(store, true);
         }
     }
 
     /** As {@link #find}, for a machine that nobody may be watching: it stays awake, and waits for a network that has gone. */
-    public static FoundModel findUnattended(String name, LinkAccess access, @Nullable Path store) throws IOException {
+    public static FoundModel findUnattended(
+            Environment environment, String name, LinkAccess access, @Nullable Path store) throws IOException {
         try (var _ = SleepLock.take()) {
             return Links.isMeant(name)
-                    ? find(name, System.getenv(), access, store)
-                    : new FoundModel(resolve(name, System.getenv(), Retries.PATIENCE));
+                    ? find(name, environment, access, store)
+                    : new FoundModel(resolve(name, environment, Retries.PATIENCE));
         }
     }
 
     /** Fetches the one file of a link, which need not be a model, unless this machine has it. */
-    public static Path fetchFile(String link, LinkOptions options, Path store) throws IOException {
-        try (var display = new Display()) {
-            return new MagnetModel(Links.read(link), System.getenv(), options.access(), display.bar)
+    public static Path fetchFile(Environment environment, String link, LinkOptions options, Path store)
+            throws IOException {
+        try (var display = new Display(environment)) {
+            return new MagnetModel(Links.read(link, environment::path), environment, options.access(), display.bar)
                     .find(store, false)
                     .path();
         }
     }
 
     /** For commands that take any file: the path itself, or else the files of the model that 'shoal ls --all' shows under this name. */
-    static List<Path> files(List<Path> typed) throws IOException {
+    static List<Path> files(Environment environment, List<Path> typed) throws IOException {
         var files = new ArrayList<Path>();
         for (Path path : typed) {
-            Path model = Files.exists(path) ? null : listed(path.toString());
+            Path model = Files.exists(path) ? null : listed(environment, path.toString());
             if (model == null) {
                 files.add(path);
             } else {
@@ -201,18 +208,20 @@ public final class Models {
         return files;
     }
 
-    private static @Nullable Path listed(String name) throws IOException {
-        Path stored = StoredModels.of(System.getenv()).find(name);
-        return stored != null || new ModelLibraries(System.getenv()).find(name) == null ? stored : resolve(name);
+    private static @Nullable Path listed(Environment environment, String name) throws IOException {
+        Path stored = StoredModels.of(environment.variables()).find(name);
+        return stored != null || new ModelLibraries(environment.variables()).find(name) == null
+                ? stored
+                : resolve(name, environment);
     }
 
     /** As {@link ModelResolver#projectors}. */
-    public static List<Path> projectors(String name, Path model) throws IOException {
-        try (var display = new Display()) {
-            var resolver = new ModelResolver(System.getenv(), display);
+    public static List<Path> projectors(Environment environment, String name, Path model) throws IOException {
+        try (var display = new Display(environment)) {
+            var resolver = new ModelResolver(environment.variables(), display);
             return Links.isMeant(name)
                             || resolver.isElsewhere(name)
-                            || ofSwarm(name, System.getenv()) instanceof ListedModel listed
+                            || ofSwarm(name, environment) instanceof ListedModel listed
                                     && listed.entry().isCopy()
                     ? ModelResolver.projectorsBeside(model)
                     : resolver.projectors(name, model);
@@ -220,23 +229,27 @@ public final class Models {
     }
 
     /** As {@link ModelResolver#checkpoint}. */
-    public static ModelResolver.Checkpoint checkpoint(String name, @Nullable FileType type, Path output)
-            throws IOException {
-        try (var display = new Display()) {
-            return new ModelResolver(System.getenv(), display).checkpoint(name, type, output);
+    public static ModelResolver.Checkpoint checkpoint(
+            Environment environment, String name, @Nullable FileType type, Path output) throws IOException {
+        try (var display = new Display(environment)) {
+            return new ModelResolver(environment.variables(), display).checkpoint(name, type, output);
         }
     }
 
     private static final class Display implements ResolveListener, AutoCloseable {
-        private final TransferProgress bar = new TransferProgress(false);
+        private final TransferProgress bar;
         private final Duration patience;
         private volatile String awaited = "";
 
-        Display() {
-            this(Duration.ZERO);
+        private final Environment environment;
+
+        Display(Environment environment) {
+            this(environment, Duration.ZERO);
         }
 
-        Display(Duration patience) {
+        Display(Environment environment, Duration patience) {
+            this.environment = environment;
+            bar = new TransferProgress(environment, false);
             this.patience = patience;
         }
 
@@ -256,7 +269,7 @@ public final class Models {
         @Override
         public void note(String line) {
             bar.endLine();
-            System.err.println(ErrorLine.printable(line));
+            environment.note(ErrorLine.printable(line));
         }
 
         @Override

@@ -9,6 +9,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.StoreCatalog;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -32,6 +33,12 @@ public final class PinCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON line for each file.")
     private boolean json;
 
+    private final Environment environment;
+
+    PinCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         for (String file : files) {
@@ -43,9 +50,9 @@ public final class PinCommand implements Callable<Integer> {
                 line.put("name", item.metainfo().name());
                 line.put("info_hash", item.metainfo().infoHash().toHex());
                 line.put("pinned", !off);
-                System.out.println(JsonMapper.shared().writeValueAsString(line));
+                environment.println(JsonMapper.shared().writeValueAsString(line));
             } else {
-                System.out.println(item.metainfo().name() + (off ? " is no longer pinned" : " is pinned"));
+                environment.println(item.metainfo().name() + (off ? " is no longer pinned" : " is pinned"));
             }
         }
         return CommandLine.ExitCode.OK;

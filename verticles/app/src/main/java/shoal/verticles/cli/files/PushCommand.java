@@ -18,6 +18,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Home;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.push.PushSender;
 import tools.jackson.databind.json.JsonMapper;
@@ -52,6 +53,12 @@ public final class PushCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON line a second, and one for each file that is there.")
     private boolean json;
 
+    private final Environment environment;
+
+    PushCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         Path keyFile = identity == null ? defaultKeyFile() : identity;
@@ -61,26 +68,26 @@ public final class PushCommand implements Callable<Integer> {
         }
         Identity key = Identity.loadOrCreate(keyFile);
         if (showKey) {
-            System.out.println(key.nodeId().toHex());
+            environment.println(key.nodeId().toHex());
             return CommandLine.ExitCode.OK;
         }
         if (to == null || files.isEmpty()) {
             throw new IOException("name FILES, and the rendezvous with --to HOST:PORT.");
         }
         Endpoint target = Endpoint.parse(to);
-        files = Models.files(files);
+        files = Models.files(environment, files);
         for (Path file : files) {
             if (!Files.isRegularFile(file)) {
                 throw new IOException(file + (Files.exists(file) ? " is no file." : " does not exist."));
             }
         }
-        Path scratch = CommandPeer.passingDirectory("shoal-push-");
-        var progress = new TransferProgress(json);
-        try (CommandPeer peer = CommandPeer.open(scratch, secretFile, key)) {
+        Path scratch = CommandPeer.passingDirectory(environment, "shoal-push-");
+        var progress = new TransferProgress(environment, json);
+        try (CommandPeer peer = CommandPeer.open(environment, scratch, secretFile, key)) {
             PushSender sender = Blocking.await(
                     peer.endpoint.connect(target).compose(connection -> PushSender.open(peer.vertx, connection)));
             for (Path file : files) {
-                Metainfo metainfo = TorrentCommand.hash(file);
+                Metainfo metainfo = TorrentCommand.hash(environment, file);
                 push(sender, file, metainfo, progress);
             }
         }
@@ -88,7 +95,7 @@ public final class PushCommand implements Callable<Integer> {
     }
 
     private void push(PushSender sender, Path file, Metainfo metainfo, TransferProgress progress) {
-        var fileProgress = new TransferProgress(json);
+        var fileProgress = new TransferProgress(environment, json);
         PushSender.Pushed pushed;
         try {
             pushed = Blocking.await(sender.push(
@@ -104,25 +111,26 @@ public final class PushCommand implements Callable<Integer> {
             line.put("size", metainfo.length());
             line.put("sent", pushed.sentBytes());
             line.put("seconds", Math.round(progress.seconds() * 1000) / 1000.0);
-            System.out.println(JsonMapper.shared().writeValueAsString(line));
+            environment.println(JsonMapper.shared().writeValueAsString(line));
         } else {
-            System.out.printf(
-                    Locale.ROOT,
-                    "%s is seeded as %s, %s%,d of %,d bytes sent%n",
-                    file,
-                    pushed.name(),
-                    pushed.sentBytes() == 0 ? "which was there already: " : "",
-                    pushed.sentBytes(),
-                    metainfo.length());
+            environment
+                    .out()
+                    .printf(
+                            Locale.ROOT,
+                            "%s is seeded as %s, %s%,d of %,d bytes sent%n",
+                            file,
+                            pushed.name(),
+                            pushed.sentBytes() == 0 ? "which was there already: " : "",
+                            pushed.sentBytes(),
+                            metainfo.length());
         }
     }
 
     /** A key in the account's directory comes first even if HOME names another one: a rendezvous may know it. */
-    private static Path defaultKeyFile() {
+    private Path defaultKeyFile() {
         Path name = Path.of(".shoal", "identity.pem");
-        Path ofAccount = Path.of(System.getProperty("user.home")).resolve(name);
-        return Files.exists(ofAccount)
-                ? ofAccount
-                : Home.ofUser().require("pass --identity FILE").resolve(name);
+        return Home.ofAccount().directory() instanceof Path account && Files.exists(account.resolve(name))
+                ? account.resolve(name)
+                : environment.home().require("pass --identity FILE").resolve(name);
     }
 }

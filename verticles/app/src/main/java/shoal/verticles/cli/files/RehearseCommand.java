@@ -9,7 +9,9 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.store.StoredFile;
 
@@ -22,20 +24,26 @@ public final class RehearseCommand implements Callable<Integer> {
     /** This is large enough for the JVM to compile, and so to record, a transfer's hot code. */
     private static final long SIZE = 256L << 20;
 
+    private final Environment environment;
+
+    RehearseCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
-        Path directory = Files.createTempDirectory("shoal-rehearse-");
+        Path directory = Files.createTempDirectory(environment.temporaryDirectory(), "shoal-rehearse-");
         try {
-            DownloadRehearsal.run(directory);
+            DownloadRehearsal.run(environment, directory);
             Path file = directory.resolve("model.gguf");
             try (var sparse = new RandomAccessFile(file.toFile(), "rw")) {
                 sparse.setLength(SIZE);
             }
-            try (CommandPeer peer =
-                    CommandPeer.open(directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
+            try (CommandPeer peer = CommandPeer.open(
+                    environment, directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
                 StoredFile seeded = peer.store.adopt(file);
                 Blocking.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile)));
-                return new CommandLine(new FetchCommand())
+                return new CommandLine(FetchCommand.class, new CommandFactory(environment))
                         .execute(
                                 seeded.metainfo().infoHash().toHex(),
                                 "--from",

@@ -23,6 +23,7 @@ import shoal.codec.models.ModelList;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.StoreCatalog;
 import shoal.verticles.store.WebPart;
 import tools.jackson.databind.JsonNode;
@@ -53,12 +54,18 @@ public final class RmCommand implements Callable<Integer> {
     @Option(names = "--sources", description = "Free only the safetensors that a model was converted from.")
     private boolean sourcesOnly;
 
+    private final Environment environment;
+
+    RmCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         MachineStore machine = store.machine().orElse(null);
         for (String file : files) {
             if (machine != null && meansModel(file, machine)) {
-                SwarmModels swarm = SwarmModels.of(machine);
+                SwarmModels swarm = SwarmModels.of(environment, machine);
                 if (!(swarm.named(file).orElse(null) instanceof JsonNode model)) {
                     throw swarm.unknown(file);
                 }
@@ -106,16 +113,16 @@ public final class RmCommand implements Callable<Integer> {
                 .filter(disk -> !disk.path("online").asBoolean(true))
                 .map(disk -> disk.path("machine").asString())
                 .toList();
-        System.out.println(
+        environment.println(
                 json
                         ? JsonMapper.shared()
                                 .writeValueAsString(
                                         new TreeMap<>(Map.of("name", name, "sources_only", sourcesOnly, "off", off)))
-                        : ErrorLine.printable(
-                                (sourcesOnly ? "the safetensors of " + name + " are" : name + " is") + " removed"
-                                        + (off.isEmpty()
-                                                ? ""
-                                                : "; from " + String.join(" and ", off) + " at the next start there")));
+                        : ErrorLine.printable((sourcesOnly ? "the safetensors of " + name + " are" : name + " is")
+                                + " removed"
+                                + (off.isEmpty()
+                                        ? ""
+                                        : "; from " + String.join(" and ", off) + " at the next start there")));
     }
 
     /** @param elsewhere where a file lies that was only forgotten */
@@ -125,11 +132,11 @@ public final class RmCommand implements Callable<Integer> {
             line.put("name", name);
             line.put(hashKey, hash);
             line.put("freed", freed);
-            System.out.println(JsonMapper.shared().writeValueAsString(line));
+            environment.println(JsonMapper.shared().writeValueAsString(line));
         } else if (elsewhere != null) {
-            System.out.println(name + ": forgotten; it lies at " + elsewhere);
+            environment.println(name + ": forgotten; it lies at " + elsewhere);
         } else {
-            System.out.printf(Locale.ROOT, "%s: %,d bytes freed%n", name, freed);
+            environment.out().printf(Locale.ROOT, "%s: %,d bytes freed%n", name, freed);
         }
     }
 }

@@ -24,7 +24,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ProgressLine;
 import shoal.verticles.client.Blocking;
-import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.store.StoredFile;
@@ -90,13 +90,19 @@ public final class SeedCommand implements Callable<Integer> {
     @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
     private @Nullable Path secretFile;
 
+    private final Environment environment;
+
+    SeedCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
-        files = readable(files);
-        Path store = directory == null ? CommandPeer.passingDirectory("shoal-seed-") : directory;
+        files = readable(environment, files);
+        Path store = directory == null ? CommandPeer.passingDirectory(environment, "shoal-seed-") : directory;
         String host = listenAddress != null ? listenAddress : swarm.isPublic() ? "0.0.0.0" : "127.0.0.1";
         var bind = new Endpoint(host, port);
-        var settings = new ProfileReader();
+        var settings = environment.profileReader();
         if (rate != 0) {
             settings.option("--rate", "upload.bytesPerSecond", rate);
         }
@@ -105,15 +111,16 @@ public final class SeedCommand implements Callable<Integer> {
         }
         swarm.applyTo(settings);
         version.isV2();
-        CommandPeer peer = CommandPeer.open(store, bind, secretFile, settings);
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> Blocking.await(peer.endpoint.close())));
-        List<StoredFile> seeded = adopt(peer, files);
-        ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // This command prints their events itself.
-        ConsoleLog.onlyWarnings(FileServerVerticle.class.getPackageName());
+        CommandPeer peer = CommandPeer.open(environment, store, bind, secretFile, settings);
+        environment.lifetime().atExit("goodbye", () -> Blocking.await(peer.endpoint.close()));
+        List<StoredFile> seeded = adopt(environment, peer, files);
+        ConsoleLog.onlyWarnings(
+                environment, PieceServerVerticle.class.getPackageName()); // This command prints their events itself.
+        ConsoleLog.onlyWarnings(environment, FileServerVerticle.class.getPackageName());
         var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files);
         Blocking.await(peer.deploy(server));
         TorrentVerticle torrents = peer.profile.torrent().isPublic()
-                ? new TorrentVerticle(peer.store, peer.bus, peer.profile, List.of())
+                ? new TorrentVerticle(environment, peer.store, peer.bus, peer.profile, List.of())
                 : null;
         var links = new SeededLinks(peer, version, out);
         for (StoredFile file : seeded) {
@@ -121,9 +128,8 @@ public final class SeedCommand implements Callable<Integer> {
         }
         if (torrents != null) {
             String deployed = Blocking.await(peer.deploy(torrents));
-            Runtime.getRuntime()
-                    .addShutdownHook(new Thread(
-                            () -> Blocking.await(peer.undeploy(deployed)))); // It sends the trackers its stopped event.
+            // It sends the trackers its stopped event.
+            environment.lifetime().atExit("trackers", () -> Blocking.await(peer.undeploy(deployed)));
             for (StoredFile file : seeded) {
                 Blocking.await(peer.bus.ask(
                         Addresses.LINK_OF, file.metainfo().infoHash().hash()));
@@ -138,34 +144,35 @@ public final class SeedCommand implements Callable<Integer> {
             web = webServer.port();
         }
         if (json) {
-            System.out.println(JsonMapper.shared().writeValueAsString(described(bound, web, torrents, seeded, links)));
+            environment.println(JsonMapper.shared().writeValueAsString(described(bound, web, torrents, seeded, links)));
         } else {
-            System.out.println("listening on " + bound);
+            environment.println("listening on " + bound);
             if (web != null) {
-                System.out.println("and on http://" + host + ":" + web + "/files/");
+                environment.println("and on http://" + host + ":" + web + "/files/");
             }
             if (torrents != null) {
-                System.out.println("and for torrent clients on " + new Endpoint(host, torrents.port()));
+                environment.println("and for torrent clients on " + new Endpoint(host, torrents.port()));
             }
             for (StoredFile file : seeded) {
-                System.out.println(
+                environment.println(
                         file.metainfo().name() + "  " + links.of(file).toMagnet());
             }
         }
-        System.out.flush();
+        environment.out().flush();
         tellChanges(peer, links);
         if (json) {
-            var uploads = new Uploaded(() -> server.sentBytes() + (torrents == null ? 0 : torrents.sentBytes()));
+            var uploads =
+                    new Uploaded(environment, () -> server.sentBytes() + (torrents == null ? 0 : torrents.sentBytes()));
             peer.vertx.setPeriodic(1_000, _ -> uploads.tell());
-            Runtime.getRuntime().addShutdownHook(new Thread(uploads::tell));
+            environment.lifetime().atExit("last count", uploads::tell);
         }
         new CountDownLatch(1).await(); // A signal ends the wait.
         return CommandLine.ExitCode.OK;
     }
 
     /** The files that the arguments stand for. @throws IOException for one that cannot be read */
-    static List<Path> readable(List<Path> named) throws IOException, InterruptedException {
-        List<Path> files = Models.files(named);
+    static List<Path> readable(Environment environment, List<Path> named) throws IOException, InterruptedException {
+        List<Path> files = Models.files(environment, named);
         for (Path file : files) {
             if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
                 throw new IOException(
@@ -176,10 +183,10 @@ public final class SeedCommand implements Callable<Integer> {
     }
 
     /** Hashes the files, and makes them the only ones of the store. */
-    static List<StoredFile> adopt(CommandPeer peer, List<Path> files) throws IOException {
+    static List<StoredFile> adopt(Environment environment, CommandPeer peer, List<Path> files) throws IOException {
         var seeded = new ArrayList<StoredFile>();
         for (Path file : files) {
-            var hashing = new ProgressLine("hashing " + file);
+            var hashing = new ProgressLine(environment, "hashing " + file);
             hashing.bytes(Files.size(file)); // Several threads hash the file, and report no progress.
             seeded.add(peer.store.adopt(file));
             hashing.end();
@@ -193,7 +200,10 @@ public final class SeedCommand implements Callable<Integer> {
         private final LongSupplier sentBytes;
         private long told;
 
-        Uploaded(LongSupplier sentBytes) {
+        private final Environment environment;
+
+        Uploaded(Environment environment, LongSupplier sentBytes) {
+            this.environment = environment;
             this.sentBytes = sentBytes;
         }
 
@@ -201,7 +211,7 @@ public final class SeedCommand implements Callable<Integer> {
             long now = sentBytes.getAsLong();
             if (now != told) {
                 told = now;
-                System.out.println(JsonMapper.shared().writeValueAsString(Map.of("uploaded", now)));
+                environment.println(JsonMapper.shared().writeValueAsString(Map.of("uploaded", now)));
             }
         }
     }
@@ -210,28 +220,28 @@ public final class SeedCommand implements Callable<Integer> {
     private void tellChanges(CommandPeer peer, SeededLinks links) {
         peer.bus.listen(Addresses.FILE_SEEDED, file -> {
             if (json) {
-                tellChange("seeding", file);
+                tellChange(environment, "seeding", file);
             }
             peer.vertx
                     .executeBlocking(() -> links.of(
                             peer.store.find(new InfoHash(file.infoHash())).orElseThrow()))
                     .onSuccess(link -> {
                         if (!json) {
-                            System.out.println(file.name() + "  " + link.toMagnet());
+                            environment.println(file.name() + "  " + link.toMagnet());
                         }
                     });
         });
         peer.bus.listen(Addresses.FILE_GONE, file -> {
             if (json) {
-                tellChange("gone", file);
+                tellChange(environment, "gone", file);
             } else {
-                System.out.println(file.name() + "  is changed or gone: not handed out as it was");
+                environment.println(file.name() + "  is changed or gone: not handed out as it was");
             }
         });
     }
 
-    private static void tellChange(String what, Local.FileStored file) {
-        System.out.println(JsonMapper.shared()
+    private static void tellChange(Environment environment, String what, Local.FileStored file) {
+        environment.println(JsonMapper.shared()
                 .writeValueAsString(Map.of(what, described(file.name(), new InfoHash(file.infoHash()), file.size()))));
     }
 

@@ -11,7 +11,7 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Profile;
-import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.StoreCatalog;
 
 /** Which store a command looks at: the one that a profile names, or a directory. */
@@ -25,9 +25,15 @@ final class StoreOptions {
             description = "store.directory: the store itself; else what the profile says, or " + DefaultStore.HELP)
     private @Nullable Path directory;
 
+    private final Environment environment;
+
+    StoreOptions(Environment environment) {
+        this.environment = environment;
+    }
+
     /** Whether no store is named and the default one has not been made yet. */
     boolean isAbsent() {
-        StoredModels usual = StoredModels.of(System.getenv());
+        StoredModels usual = StoredModels.of(environment.variables());
         return isDefault() && !Files.exists(usual.root()) && usual.swarmStores().isEmpty();
     }
 
@@ -37,7 +43,7 @@ final class StoreOptions {
 
     /** The store, and those of the {@code up} and {@code join} in it. */
     List<StoreCatalog> catalogs() throws IOException {
-        StoredModels usual = StoredModels.of(System.getenv());
+        StoredModels usual = StoredModels.of(environment.variables());
         boolean hasOnlySwarms = isDefault() && !Files.exists(usual.root()) && !isAbsent();
         StoreCatalog top = hasOnlySwarms ? StoreCatalog.absent(usual.root()) : catalog();
         var all = new ArrayList<>(List.of(top));
@@ -69,18 +75,18 @@ final class StoreOptions {
     Optional<MachineStore> machine() throws IOException {
         return config != null
                 ? Optional.empty()
-                : MachineStore.find(directory, MachineStore.OWNER, MachineStore.MEMBER);
+                : MachineStore.find(environment, directory, MachineStore.OWNER, MachineStore.MEMBER);
     }
 
     private StoreCatalog catalog() throws IOException {
-        var reader = new ProfileReader();
+        var reader = environment.profileReader();
         if (config != null) {
             reader.file(config);
         }
         if (directory != null) {
             reader.storeDirectory(directory);
         } else if (config == null) {
-            reader.storeDirectory(DefaultStore.ofProcess().root());
+            reader.storeDirectory(environment.defaultStore().root());
         }
         Profile profile = reader.read();
         return StoreCatalog.open(

@@ -13,8 +13,8 @@ import shoal.verticles.store.StoreCatalog;
 
 /** The files of the default store and of the stores directly below it, as commands that take a model see them. */
 record StoredModels(Path root, Path machineRoot) {
-    static StoredModels of(Map<String, String> environment) {
-        DefaultStore store = DefaultStore.of(environment);
+    static StoredModels of(Map<String, String> variables) {
+        DefaultStore store = DefaultStore.of(variables);
         return new StoredModels(store.root(), store.machineRoot());
     }
 

@@ -22,6 +22,7 @@ import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.cli.common.ProgressLine;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.KnownTorrents;
 import tools.jackson.databind.json.JsonMapper;
@@ -60,12 +61,18 @@ public final class TorrentCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
+    private final Environment environment;
+
+    TorrentCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         boolean isV2 = version.isV2();
         List<URI> announce = trackers.stream().map(TorrentLink::parseTracker).toList();
         List<URI> servers = webSeeds.stream().map(WebAddress::parse).toList();
-        Metainfo metainfo = hash(file);
+        Metainfo metainfo = hash(environment, file);
         TorrentLink link = (isV2
                         ? TorrentLink.of(TorrentInfo.v2(metainfo), metainfo)
                         : version.of(KnownTorrents.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()))))
@@ -82,25 +89,25 @@ public final class TorrentCommand implements Callable<Integer> {
             line.put("piece_length", metainfo.pieceLength());
             VersionOptions.describe(link, line);
             line.put("path", target.toString());
-            System.out.println(JsonMapper.shared().writeValueAsString(line));
+            environment.println(JsonMapper.shared().writeValueAsString(line));
             return CommandLine.ExitCode.OK;
         }
-        System.out.println("info-hash    " + metainfo.infoHash());
-        System.out.println("pieces root  " + metainfo.piecesRoot());
-        System.out.println("magnet       " + link.toMagnet());
-        System.out.println("written to   " + target);
+        environment.println("info-hash    " + metainfo.infoHash());
+        environment.println("pieces root  " + metainfo.piecesRoot());
+        environment.println("magnet       " + link.toMagnet());
+        environment.println("written to   " + target);
         return CommandLine.ExitCode.OK;
     }
 
     /** One pass over a file. @throws IOException in one line if it is missing, no file, or empty */
-    public static Metainfo hash(Path file) throws IOException {
+    public static Metainfo hash(Environment environment, Path file) throws IOException {
         if (!Files.exists(file)) {
             throw new NoSuchFileException(file.toString());
         }
         if (!Files.isRegularFile(file)) {
             throw new IOException(file + " is no file. Name a single file; a directory is shared file by file.");
         }
-        var progress = new ProgressLine("hashing " + file);
+        var progress = new ProgressLine(environment, "hashing " + file);
         progress.bytes(Files.size(file)); // Several threads hash the file, and report no progress.
         try {
             return new FileHasher(BlockHashers.best()).hash(file);

@@ -17,6 +17,7 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.torrent.TorrentVerticle;
@@ -61,6 +62,12 @@ public final class TrackerCommand implements Callable<Integer> {
     @Mixin
     private VersionOptions version = new VersionOptions();
 
+    private final Environment environment;
+
+    TrackerCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         ProfileReader settings = settings();
@@ -69,12 +76,12 @@ public final class TrackerCommand implements Callable<Integer> {
             throw new ProfileException(
                     "the profile's role is " + profile.role() + ", the command is tracker. Use one of them for both.");
         }
-        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
+        if (environment.log().askedLevel() == null) {
             ConsoleLog.setLevel(profile.log().level());
         }
         version.isV2();
         if (named.isEmpty()) {
-            System.out.println(OwnTracker.start(Vertx.vertx(), profile).describe());
+            environment.println(OwnTracker.start(Vertx.vertx(), profile).describe());
         } else {
             seed(settings, profile);
         }
@@ -83,28 +90,30 @@ public final class TrackerCommand implements Callable<Integer> {
     }
 
     private void seed(ProfileReader settings, Profile profile) throws IOException, InterruptedException {
-        List<Path> files = SeedCommand.readable(named);
+        List<Path> files = SeedCommand.readable(environment, named);
         boolean hasStore = config != null || assignments.stream().anyMatch(each -> each.startsWith("store.directory="));
-        Path store = hasStore ? profile.store().directoryPath() : CommandPeer.passingDirectory("shoal-tracker-");
-        CommandPeer peer = CommandPeer.open(store, null, null, settings);
+        Path store = hasStore
+                ? profile.store().directoryPath()
+                : CommandPeer.passingDirectory(environment, "shoal-tracker-");
+        CommandPeer peer = CommandPeer.open(environment, store, null, null, settings);
         OwnTracker tracker = OwnTracker.start(peer.vertx, peer.profile);
-        System.out.println(tracker.describe());
-        SeedCommand.adopt(peer, files);
-        ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName());
+        environment.println(tracker.describe());
+        SeedCommand.adopt(environment, peer, files);
+        ConsoleLog.onlyWarnings(environment, PieceServerVerticle.class.getPackageName());
         Blocking.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files)));
         String torrents = Blocking.await(
-                peer.deploy(new TorrentVerticle(peer.store, peer.bus, peer.profile, tracker.forSeeder())));
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> Blocking.await(peer.undeploy(torrents))));
+                peer.deploy(new TorrentVerticle(environment, peer.store, peer.bus, peer.profile, tracker.forSeeder())));
+        environment.lifetime().atExit("trackers", () -> Blocking.await(peer.undeploy(torrents)));
         tracker.tellLinks(
                 peer.vertx,
                 peer.bus,
                 peer.store,
                 version::of,
-                link -> System.out.println(link.label() + "  " + link.toMagnet()));
+                link -> environment.println(link.label() + "  " + link.toMagnet()));
     }
 
     private ProfileReader settings() {
-        var reader = new ProfileReader();
+        var reader = environment.profileReader();
         if (config != null) {
             reader.file(config);
         }

@@ -18,6 +18,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.config.Links;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -38,6 +39,12 @@ public final class VerifyFileCommand implements Callable<Integer> {
 
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
+
+    private final Environment environment;
+
+    VerifyFileCommand(Environment environment) {
+        this.environment = environment;
+    }
 
     @Override
     public Integer call() throws IOException {
@@ -61,23 +68,25 @@ public final class VerifyFileCommand implements Callable<Integer> {
             line.put("expected_size", metainfo.length());
             line.put("pieces", count);
             line.put("wrong_pieces", wrong);
-            System.out.println(JsonMapper.shared().writeValueAsString(line));
+            environment.println(JsonMapper.shared().writeValueAsString(line));
         } else if (right) {
-            System.out.printf(Locale.ROOT, "%s: all %,d pieces are right%n", file, count);
+            environment.out().printf(Locale.ROOT, "%s: all %,d pieces are right%n", file, count);
         } else {
             String sizes = size == metainfo.length()
                     ? ""
                     : String.format(Locale.ROOT, " It has %,d bytes, expected %,d.", size, metainfo.length());
-            System.err.printf(
-                    Locale.ROOT,
-                    "shoal: %s: %,d of %,d pieces are wrong%s.%s Fetch it into another folder with --look-in %s:"
-                            + " of a GGUF file only these will travel.%n",
-                    file,
-                    wrong.size(),
-                    count,
-                    wrong.isEmpty() ? "" : ", the first is piece " + wrong.getFirst(),
-                    sizes,
-                    file.toAbsolutePath().getParent());
+            environment
+                    .err()
+                    .printf(
+                            Locale.ROOT,
+                            "shoal: %s: %,d of %,d pieces are wrong%s.%s Fetch it into another folder with --look-in %s:"
+                                    + " of a GGUF file only these will travel.%n",
+                            file,
+                            wrong.size(),
+                            count,
+                            wrong.isEmpty() ? "" : ", the first is piece " + wrong.getFirst(),
+                            sizes,
+                            file.toAbsolutePath().getParent());
         }
         return right ? CommandLine.ExitCode.OK : CommandLine.ExitCode.SOFTWARE;
     }

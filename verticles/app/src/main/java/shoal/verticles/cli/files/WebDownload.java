@@ -20,6 +20,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HeaderWatch;
 import shoal.verticles.store.FileWriter;
 import shoal.verticles.store.GgufLength;
@@ -43,6 +44,7 @@ final class WebDownload {
 
     private static final Pattern HUB_VIEW = Pattern.compile("/(blob|raw)/");
 
+    private final Environment environment;
     private final URI address;
     private final Path folder;
     private final Path store;
@@ -61,7 +63,14 @@ final class WebDownload {
      * @param store the directory of a store, which has the unfinished file
      * @param bytesPerSecond at most; 0 for no limit
      */
-    WebDownload(URI address, Path folder, Path store, long bytesPerSecond, TransferProgress progress) {
+    WebDownload(
+            Environment environment,
+            URI address,
+            Path folder,
+            Path store,
+            long bytesPerSecond,
+            TransferProgress progress) {
+        this.environment = environment;
         this.bytesPerSecond = bytesPerSecond;
         this.address = address;
         this.folder = folder;
@@ -116,7 +125,7 @@ final class WebDownload {
 
     private void note(String line) {
         progress.endLine();
-        System.err.println(ErrorLine.printable(line));
+        environment.note(ErrorLine.printable(line));
     }
 
     private void requireFree(String name) throws PermanentFailureException {

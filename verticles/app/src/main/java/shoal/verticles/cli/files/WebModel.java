@@ -6,7 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -14,6 +13,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.web.FileRepair;
 import shoal.verticles.web.RemoteFile;
@@ -29,8 +29,7 @@ final class WebModel {
 
     private WebModel() {}
 
-    static Path resolve(
-            String text, Map<String, String> environment, TransferProgress progress, Retries.Listener waiting)
+    static Path resolve(String text, Environment environment, TransferProgress progress, Retries.Listener waiting)
             throws IOException {
         URI address = WebAddress.parse(LinkText.clean(text));
         String key = Hash256.sha256(address.toString().getBytes(StandardCharsets.UTF_8))
@@ -52,13 +51,16 @@ final class WebModel {
                 return whole.get();
             }
         }
-        return new WebDownload(address, folder, folder.resolve(".shoal"), 0, progress)
-                .run(new WebClient(environment, new HubToken(environment)), Thread::sleep, waiting)
+        return new WebDownload(environment, address, folder, folder.resolve(".shoal"), 0, progress)
+                .run(
+                        new WebClient(environment.variables(), new HubToken(environment.variables())),
+                        Thread::sleep,
+                        waiting)
                 .path();
     }
 
     /** Returns false if the file is none of these downloads, or its address was not kept. */
-    static boolean restore(FileRepair repair, Map<String, String> environment) throws IOException {
+    static boolean restore(FileRepair repair, Environment environment) throws IOException {
         Path folder = Objects.requireNonNull(repair.file().getParent());
         Path root = root(environment);
         if (!Files.isDirectory(root)
@@ -66,13 +68,13 @@ final class WebModel {
                 || !Files.exists(noteOf(folder))) {
             return false;
         }
-        var client = new WebClient(environment, new HubToken(environment));
+        var client = new WebClient(environment.variables(), new HubToken(environment.variables()));
         repair.from(new RemoteFile(client, WebAddress.parse(Files.readString(noteOf(folder)))), TIMEOUT);
         return true;
     }
 
-    private static Path root(Map<String, String> environment) {
-        return StoredModels.of(environment).root().resolve("web");
+    private static Path root(Environment environment) {
+        return StoredModels.of(environment.variables()).root().resolve("web");
     }
 
     private static Path noteOf(Path folder) {

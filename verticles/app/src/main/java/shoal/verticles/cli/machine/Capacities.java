@@ -10,7 +10,7 @@ import shoal.codec.gguf.GgmlType;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.config.Profile;
-import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Capacity;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.forecast.SwarmCapacity;
@@ -25,24 +25,25 @@ public final class Capacities {
     private Capacities() {}
 
     /** Has each machine measure its speed for these models. Absent members are named on standard error. */
-    public static SwarmCapacity survey(SwarmStoreOption store, List<ModelNeeds> models) throws IOException {
+    public static SwarmCapacity survey(Environment environment, SwarmStoreOption store, List<ModelNeeds> models)
+            throws IOException {
         MachineStore machine = store.findIfAny().orElse(null);
         if (machine == null || !machine.isRunning()) {
-            var keys = new ProfileReader();
+            var keys = environment.profileReader();
             SavedSettings.read(machine == null ? store.root() : machine.path()).applyTo(keys);
-            return alone(keys.read().compute(), ModelNeeds.types(models));
+            return alone(environment, keys.read().compute(), ModelNeeds.types(models));
         }
         SwarmCapacity swarm = SwarmCapacity.of(machine.give(SwarmCapacity.order(models)));
         if (!swarm.absent().isEmpty()) {
-            System.err.println(
+            environment.note(
                     "Not counted, because they are off or have an older Shoal: " + String.join(", ", swarm.absent()));
         }
         return swarm;
     }
 
-    public static SwarmCapacity alone(Profile.Compute compute, Set<GgmlType> types) {
+    public static SwarmCapacity alone(Environment environment, Profile.Compute compute, Set<GgmlType> types) {
         VectorModule.requireFor(compute.kernels());
-        ConsoleLog.onlyWarnings(StageHost.class.getName());
+        ConsoleLog.onlyWarnings(environment, StageHost.class.getName());
         try (var host = new StageHost(compute)) {
             Map<GgmlType, Long> speeds =
                     types.stream().collect(Collectors.toMap(type -> type, new SpeedProbe(host)::bytesPerSecond));

@@ -8,6 +8,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.verticles.environment.Environment;
 
 /** The options that say where a swarm's page is. */
 public final class CoordinatorHttp {
@@ -25,7 +26,11 @@ public final class CoordinatorHttp {
     private @Nullable Path keyFile;
 
     @Mixin
-    private final SwarmStoreOption store = new SwarmStoreOption();
+    private final SwarmStoreOption store;
+
+    public CoordinatorHttp(Environment environment) {
+        store = new SwarmStoreOption(environment);
+    }
 
     public void name(String page) {
         at = page;

@@ -8,6 +8,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.wire.ModelPreset;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Gives a model a second name, which shares its weights. */
@@ -46,15 +47,19 @@ public final class CpCommand extends ModelsCommand {
             description = "Gemma 4's draft file, which makes the copy's answers faster.")
     private @Nullable String draft;
 
+    CpCommand(Environment environment) {
+        super(environment);
+    }
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         String original = swarm.require(model).path("name").asString();
         ObjectNode body = SwarmModels.about(name).put("from", original).put("system", system);
         if (adapter != null) {
-            body.put("adapter", SwarmModels.forMachine(adapter));
+            body.put("adapter", SwarmModels.forMachine(environment, adapter));
         }
         if (draft != null) {
-            body.put("draft", SwarmModels.forMachine(draft));
+            body.put("draft", SwarmModels.forMachine(environment, draft));
         }
         for (Map.Entry<String, Double> each : parameters.entrySet()) {
             if (!each.getKey().equals("num_ctx") && !ModelPreset.takes(each.getKey(), each.getValue())) {
@@ -65,6 +70,6 @@ public final class CpCommand extends ModelsCommand {
             body.withObjectProperty("parameters").put(each.getKey(), each.getValue());
         }
         String made = swarm.create(name, body);
-        System.out.println(json ? swarm.require(name).toString() : made);
+        environment.println(json ? swarm.require(name).toString() : made);
     }
 }

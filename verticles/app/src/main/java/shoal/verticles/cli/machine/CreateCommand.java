@@ -11,8 +11,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.MalformedException;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ModelfileText;
 import tools.jackson.databind.node.ObjectNode;
@@ -43,6 +43,10 @@ public final class CreateCommand extends ModelsCommand {
 
     private ObjectNode body = SwarmModels.about("");
 
+    CreateCommand(Environment environment) {
+        super(environment);
+    }
+
     /** A faulty Modelfile starts no machine. */
     @Override
     SwarmModels swarm() throws IOException, InterruptedException {
@@ -54,7 +58,7 @@ public final class CreateCommand extends ModelsCommand {
                     file + " does not exist. Write one that begins with FROM MODEL, or name yours with -f FILE.");
         }
         try {
-            body = ModelfileText.read(TextFile.read(file), SwarmModels::note);
+            body = ModelfileText.read(TextFile.read(file), text -> SwarmModels.note(environment, text));
         } catch (MalformedException wrong) {
             throw new MalformedException(file + ": " + wrong.getMessage(), wrong);
         }
@@ -63,22 +67,23 @@ public final class CreateCommand extends ModelsCommand {
                 body.put(
                         key,
                         source(
+                                environment,
                                 file,
                                 key.toUpperCase(Locale.ROOT),
                                 body.path(key).asString()));
             }
         }
-        return SwarmModels.starting(store);
+        return SwarmModels.starting(environment, store);
     }
 
     /** A path is relative to the Modelfile's folder. What is no file there is a model's name. */
-    static String source(Path modelfile, String instruction, String from) throws IOException {
+    static String source(Environment environment, Path modelfile, String instruction, String from) throws IOException {
         try {
             Path beside = modelfile
                     .toAbsolutePath()
-                    .resolveSibling(Home.ofUser().expand(from))
+                    .resolveSibling(environment.home().expand(from))
                     .normalize();
-            if (ModelResolver.isPath(beside.toString())) {
+            if (ModelResolver.isPath(beside.toString(), Path::of)) {
                 return beside.toString();
             }
             if (from.matches("(?s)(\\.{0,2}|~|\\w:)[/\\\\].*")) {
@@ -95,6 +100,6 @@ public final class CreateCommand extends ModelsCommand {
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         String original = swarm.obtain(body.path("from").asString() + (type == null ? "" : ":" + type), store);
         String made = swarm.create(name, body.put("from", original));
-        System.out.println(json ? swarm.require(name).toString() : made);
+        environment.println(json ? swarm.require(name).toString() : made);
     }
 }

@@ -9,6 +9,7 @@ import shoal.codec.base.ByteSize;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.codec.draft.SiblingSize;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
@@ -42,10 +43,10 @@ record DraftOffer(String name, long size, String command) {
     }
 
     /** Null unless the model is a Gemma 4 with such a file beside it, and that can be seen now. */
-    static ModelResolver.@Nullable DraftFile draftFile(String typed, JsonNode pulled) {
+    static ModelResolver.@Nullable DraftFile draftFile(Environment environment, String typed, JsonNode pulled) {
         try {
             return pulled.path("architecture").asString("").equals("gemma4")
-                    ? new ModelResolver(System.getenv(), ResolveListener.SILENT).draftFile(typed)
+                    ? new ModelResolver(environment.variables(), ResolveListener.SILENT).draftFile(typed)
                     : null;
         } catch (IOException | MalformedException unreachable) {
             return null;

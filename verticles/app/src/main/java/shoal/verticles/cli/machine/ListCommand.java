@@ -10,7 +10,8 @@ import picocli.CommandLine.Command;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** Lists the swarm's models, with a line for each disk that has a part. */
@@ -20,15 +21,19 @@ import tools.jackson.databind.JsonNode;
         mixinStandardHelpOptions = true)
 public final class ListCommand extends ModelsCommand {
 
+    ListCommand(Environment environment) {
+        super(environment);
+    }
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         List<JsonNode> all = swarm.all();
         if (json) {
-            all.forEach(System.out::println);
+            all.forEach(environment::println);
             return;
         }
         if (all.isEmpty()) {
-            System.out.println("The swarm has no model yet. shoal search lists some, shoal pull adds one.");
+            environment.println("The swarm has no model yet. shoal search lists some, shoal pull adds one.");
             return;
         }
         var rows = new ArrayList<List<String>>(List.of(List.of("NAME", "SIZE", "ON DISK")));
@@ -41,7 +46,7 @@ public final class ListCommand extends ModelsCommand {
                     disks.isEmpty() ? "" : disks.getFirst()));
             disks.stream().skip(1).forEach(disk -> rows.add(List.of("", "", disk)));
         }
-        System.out.println(Columns.of(rows));
+        environment.println(Columns.of(rows));
         Stream<String> sources = all.stream()
                 .flatMap(model -> model.findValues("source_bytes").stream())
                 .filter(bytes -> bytes.asLong(0) > 0)
@@ -52,7 +57,7 @@ public final class ListCommand extends ModelsCommand {
                 .map(ErrorLine::printable)
                 .collect(Collectors.joining("\n"));
         if (!notes.isEmpty()) {
-            System.out.println(TerminalSize.now().wrap("\n" + notes));
+            Terminal.printWrapped(environment, "\n" + notes);
         }
     }
 

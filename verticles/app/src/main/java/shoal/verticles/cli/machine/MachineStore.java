@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.Version;
-import shoal.verticles.config.DefaultStore;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Order;
@@ -19,39 +19,41 @@ import shoal.verticles.order.Reply;
 /**
  * The store of this machine's swarm. {@code --store} and SHOAL_STORE may name that folder, or the one that has it as {@code up} or {@code join}.
  */
-public record MachineStore(Path path, SwarmBook book) {
+public record MachineStore(Environment environment, Path path, SwarmBook book) {
     public static final String OWNER = "up";
     public static final String MEMBER = "join";
 
     /** The folder that the user has named, or the default one. */
-    public static Path root(@Nullable Path named) {
-        return named == null ? DefaultStore.ofProcess().machineRoot() : named;
+    public static Path root(Environment environment, @Nullable Path named) {
+        return named == null ? environment.defaultStore().machineRoot() : named;
     }
 
     /** Prefers one that runs, then one with other machines, and then the order of the commands. */
-    public static Optional<MachineStore> find(@Nullable Path named, String... commands) throws IOException {
+    public static Optional<MachineStore> find(Environment environment, @Nullable Path named, String... commands)
+            throws IOException {
         var places = new LinkedHashSet<Path>();
         if (named != null) {
             places.add(named);
         }
         for (String command : commands) {
-            places.add(root(named).resolve(command));
+            places.add(root(environment, named).resolve(command));
             if (named == null) {
-                places.add(DefaultStore.ofProcess().ofCommand(command)); // Earlier checkouts did not read SHOAL_STORE.
+                places.add(
+                        environment.defaultStore().ofCommand(command)); // Earlier checkouts did not read SHOAL_STORE.
             }
         }
-        places.add(root(named).resolve(OWNER)); // A machine that was alone keeps its folder when it joins.
-        places.add(root(named).resolve(MEMBER)); // So does a member that founds a successor.
-        places.add(root(named));
+        places.add(root(environment, named).resolve(OWNER)); // A machine that was alone keeps its folder when it joins.
+        places.add(root(environment, named).resolve(MEMBER)); // So does a member that founds a successor.
+        places.add(root(environment, named));
         var found = new ArrayList<MachineStore>();
         for (Path place : places) {
             SwarmBook.open(place)
-                    .map(book -> new MachineStore(place, book))
+                    .map(book -> new MachineStore(environment, place, book))
                     .filter(store -> place.equals(named) || List.of(commands).contains(store.command()))
                     .ifPresent(found::add);
         }
         if (named == null && !found.isEmpty()) {
-            DefaultStore.ofProcess().rememberMachineRoot();
+            environment.defaultStore().rememberMachineRoot();
         }
         found.sort(Comparator.comparing(MachineStore::isAlone));
         for (MachineStore store : found) {
@@ -63,14 +65,16 @@ public record MachineStore(Path path, SwarmBook book) {
     }
 
     /** Where this command keeps its swarm, whether it has one yet or not. */
-    public static Path of(@Nullable Path named, String command) throws IOException {
-        Path usual = root(named).resolve(command);
-        Path other = root(named).resolve(OWNER);
+    public static Path of(Environment environment, @Nullable Path named, String command) throws IOException {
+        Path usual = root(environment, named).resolve(command);
+        Path other = root(environment, named).resolve(OWNER);
         // A machine that was alone before it joined has its settings and files there, also after it has left.
         boolean hasLeft = Files.notExists(usual)
                 && Files.exists(other)
                 && SwarmBook.open(other).isEmpty();
-        return find(named, command).map(MachineStore::path).orElse(named != null ? named : hasLeft ? other : usual);
+        return find(environment, named, command)
+                .map(MachineStore::path)
+                .orElse(named != null ? named : hasLeft ? other : usual);
     }
 
     /** The command that starts it. */
@@ -101,7 +105,7 @@ public record MachineStore(Path path, SwarmBook book) {
     /** @throws IOException if nothing runs there */
     public Orders orders() throws IOException {
         requireRunning();
-        return new Orders(path, "shoal " + Version.number());
+        return new Orders(environment, path, "shoal " + Version.number());
     }
 
     public <R extends Reply> R give(Order<R> order) throws IOException {

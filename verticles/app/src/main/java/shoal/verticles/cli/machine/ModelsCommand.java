@@ -6,20 +6,28 @@ import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** What the commands for the swarm's models share. */
 abstract class ModelsCommand implements Callable<Integer> {
     @Mixin
-    final SwarmStoreOption store = new SwarmStoreOption();
+    final SwarmStoreOption store;
 
     @Option(names = "--json", description = "Print JSON, one object a line.")
     boolean json;
 
+    final Environment environment;
+
+    ModelsCommand(Environment environment) {
+        this.environment = environment;
+        store = new SwarmStoreOption(environment);
+    }
+
     abstract void run(SwarmModels swarm) throws IOException, InterruptedException;
 
     SwarmModels swarm() throws IOException, InterruptedException {
-        return SwarmModels.of(store.find());
+        return SwarmModels.of(environment, store.find());
     }
 
     @Override

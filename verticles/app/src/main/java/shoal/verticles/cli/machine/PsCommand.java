@@ -8,7 +8,8 @@ import picocli.CommandLine.Command;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** Lists the models that are in memory, or are waited for. */
@@ -18,15 +19,19 @@ import tools.jackson.databind.JsonNode;
         mixinStandardHelpOptions = true)
 public final class PsCommand extends ModelsCommand {
 
+    PsCommand(Environment environment) {
+        super(environment);
+    }
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         JsonNode all = swarm.page().get("loads").path("models");
         if (json) {
-            all.forEach(System.out::println);
+            all.forEach(environment::println);
         } else if (all.isEmpty()) {
-            System.out.println("No model is loaded. shoal run MODEL loads one.");
+            environment.println("No model is loaded. shoal run MODEL loads one.");
         } else {
-            System.out.println(Columns.of(Stream.concat(
+            environment.println(Columns.of(Stream.concat(
                             Stream.of(List.of("NAME", "SIZE", "RUNS ON", "STATE")),
                             all.valueStream()
                                     .map(model -> List.of(
@@ -40,8 +45,9 @@ public final class PsCommand extends ModelsCommand {
             all.valueStream()
                     .filter(model -> Set.of("waiting", "loading")
                             .contains(model.path("state").asString()))
-                    .forEach(model -> System.out.println(TerminalSize.now()
-                            .wrap(ErrorLine.printable(model.path("reason").asString() + "."))));
+                    .forEach(model -> Terminal.printWrapped(
+                            environment,
+                            ErrorLine.printable(model.path("reason").asString() + ".")));
         }
     }
 

@@ -7,6 +7,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelResolver;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -25,12 +26,16 @@ public final class PullCommand extends ModelsCommand {
     @Option(names = "--draft", description = "Also add the draft file that is published with a Gemma 4 model.")
     private boolean withDraft;
 
+    PullCommand(Environment environment) {
+        super(environment);
+    }
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         for (String model : models) {
             JsonNode entry = swarm.pull(model, json);
             if (withDraft && !entry.path("has_draft_file").asBoolean(false)) {
-                entry = addDraftFile(swarm, model, entry);
+                entry = addDraftFile(environment, swarm, model, entry);
             }
             DraftOffer offer = swarm.offer(model, entry, store);
             if (offer != null && models.contains(offer.name())) {
@@ -38,36 +43,36 @@ public final class PullCommand extends ModelsCommand {
             }
             if (json) {
                 ObjectNode end = JsonMapper.shared().createObjectNode().put("status", "success");
-                System.out.println(
+                environment.println(
                         offer == null
                                 ? end
                                 : end.set("draft", JsonMapper.shared().valueToTree(offer)));
             } else {
-                System.out.println(ErrorLine.printable(
+                environment.println(ErrorLine.printable(
                         "the swarm has " + entry.path("name").asString() + " ("
                                 + ByteSize.text(entry.path("size").asLong(0)) + ")"));
                 if (offer != null) {
-                    System.out.println(offer.text());
+                    environment.println(offer.text());
                 }
             }
         }
     }
 
-    private static JsonNode addDraftFile(SwarmModels swarm, String typed, JsonNode pulled)
+    private static JsonNode addDraftFile(Environment environment, SwarmModels swarm, String typed, JsonNode pulled)
             throws IOException, InterruptedException {
         String name = pulled.path("name").asString();
-        if (!(DraftOffer.draftFile(typed, pulled) instanceof ModelResolver.DraftFile file)) {
+        if (!(DraftOffer.draftFile(environment, typed, pulled) instanceof ModelResolver.DraftFile file)) {
             throw new IOException(
                     "the swarm has " + name
                             + ", but no draft file of Gemma 4 was found with it. If you have one: shoal cp MODEL NAME --draft FILE");
         }
-        SwarmModels.note("adding " + file.name() + " (" + ByteSize.text(file.size()) + ")");
+        SwarmModels.note(environment, "adding " + file.name() + " (" + ByteSize.text(file.size()) + ")");
         String _ = swarm.create(name, SwarmModels.about(name).put("from", name).put("draft", file.name()));
         return swarm.require(name);
     }
 
     @Override
     SwarmModels swarm() throws IOException, InterruptedException {
-        return SwarmModels.starting(store);
+        return SwarmModels.starting(environment, store);
     }
 }

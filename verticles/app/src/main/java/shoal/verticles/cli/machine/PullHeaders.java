@@ -8,6 +8,8 @@ import java.util.SortedMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.machine.Variables;
 import shoal.verticles.order.Order;
@@ -17,9 +19,10 @@ import shoal.verticles.web.Tokens;
 final class PullHeaders {
     private PullHeaders() {}
 
-    static Map<String, String> of(@Nullable MachineStore machine, Map<String, String> shell, Consumer<String> notes)
+    static Map<String, String> of(
+            Environment environment, @Nullable MachineStore machine, Map<String, String> shell, Consumer<String> notes)
             throws IOException {
-        var headers = new HashMap<>(Map.of(LocalProof.HEADER, LocalProof.value()));
+        var headers = new HashMap<>(Map.of(LocalProof.HEADER, LocalProof.value(environment.localSecret())));
         if (machine == null) {
             return headers;
         }
@@ -41,8 +44,8 @@ final class PullHeaders {
                     + ". To take them: shoal restart, or for a service shoal service install");
         }
         // The token is for the shell's hub, and must reach no other.
-        if (there.getOrDefault("HF_ENDPOINT", "").equals(here.getOrDefault("HF_ENDPOINT", ""))) {
-            Stream.of("HF_TOKEN", "HUGGING_FACE_HUB_TOKEN")
+        if (Variable.HF_ENDPOINT.in(there).equals(Variable.HF_ENDPOINT.in(here))) {
+            Stream.of(Variable.HF_TOKEN.name(), Variable.HUGGING_FACE_HUB_TOKEN.name())
                     .filter(name -> !shell.getOrDefault(name, "").isBlank())
                     .findFirst()
                     .ifPresent(name -> headers.put(

@@ -9,6 +9,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -33,6 +34,10 @@ public final class ShowCommand extends ModelsCommand {
     @Option(names = "--system", description = "Print its system prompt alone.")
     private boolean system;
 
+    ShowCommand(Environment environment) {
+        super(environment);
+    }
+
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         JsonNode entry = swarm.require(model);
@@ -44,7 +49,7 @@ public final class ShowCommand extends ModelsCommand {
                 .setAll((ObjectNode) entry);
         String part =
                 template ? "template" : modelfile ? "modelfile" : parameters ? "parameters" : system ? "system" : null;
-        System.out.println(
+        environment.println(
                 json
                         ? shown.toString()
                         : part == null ? table(shown) : shown.path(part).asString(""));

@@ -5,6 +5,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** Unloads a model on all machines. */
@@ -15,6 +16,10 @@ import tools.jackson.databind.JsonNode;
 public final class StopCommand extends ModelsCommand {
     @Parameters(paramLabel = "MODEL", description = "A name from shoal list.")
     private String model = "";
+
+    StopCommand(Environment environment) {
+        super(environment);
+    }
 
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
@@ -33,7 +38,7 @@ public final class StopCommand extends ModelsCommand {
                     name
                             + " stays loaded for a machine with an older Shoal, which could not load it again. Update Shoal there.");
         }
-        System.out.println(
+        environment.println(
                 json
                         ? SwarmModels.about(name)
                                 .put("unloaded", left.isEmpty())

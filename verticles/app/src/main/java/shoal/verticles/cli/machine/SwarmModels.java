@@ -12,10 +12,12 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.TransferProgress;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.environment.Lifetime;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.service.OwnProgram;
@@ -24,40 +26,42 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The swarm's models, through the HTTP API of the machine that runs here. */
-public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
+public record SwarmModels(
+        Environment environment, SwarmPage page, @Nullable MachineStore machine) {
     /** For a swarm that is known by its address alone. */
-    public SwarmModels(SwarmPage page) {
-        this(page, null);
+    public SwarmModels(Environment environment, SwarmPage page) {
+        this(environment, page, null);
     }
 
-    public static SwarmModels of(MachineStore machine) throws IOException {
-        return new SwarmModels(SwarmPage.of(machine, null), machine);
+    public static SwarmModels of(Environment environment, MachineStore machine) throws IOException {
+        return new SwarmModels(environment, SwarmPage.of(machine, null), machine);
     }
 
     /** Starts the machine in the background if it does not run. What that prints goes to standard error, away from a model's answer. */
-    public static SwarmModels starting(SwarmStoreOption store) throws IOException, InterruptedException {
+    public static SwarmModels starting(Environment environment, SwarmStoreOption store)
+            throws IOException, InterruptedException {
         MachineStore known = store.findIfAny().orElse(null);
         if (known == null || !known.isRunning()) {
-            var words = new ArrayList<>(OwnProgram.command());
+            var words = new ArrayList<>(OwnProgram.command(environment));
             words.addAll(
                     known == null || known.book().isOwner()
                             ? List.of(MachineStore.OWNER, "--no-invitation")
                             : List.of(MachineStore.MEMBER));
             words.add("--background");
             words.addAll(store.words());
-            Process start = new ProcessBuilder(words).redirectErrorStream(true).start();
+            Process start = environment.child(words).redirectErrorStream(true).start();
             start.getOutputStream().close();
-            TerminalSize size = TerminalSize.now();
+            TerminalSize size = TerminalSize.now(environment);
             try (BufferedReader lines = start.inputReader(StandardCharsets.UTF_8)) {
                 lines.lines()
                         .map(line -> size.wrap(line.replace("      page and API", "\npage and API")))
-                        .forEach(System.err::println);
+                        .forEach(environment::note);
             }
             if (start.waitFor() != 0) {
                 throw new IOException("this machine has not started.");
             }
         }
-        return of(store.find());
+        return of(environment, store.find());
     }
 
     public static ObjectNode about(String model) {
@@ -96,7 +100,7 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
 
     /** A path stands for the name that its pull gives. */
     private Optional<JsonNode> find(String typed) throws IOException, InterruptedException {
-        String name = ModelResolver.isPath(typed) ? ModelName.withoutFolders(typed) : typed;
+        String name = ModelResolver.isPath(typed, environment::path) ? ModelName.withoutFolders(typed) : typed;
         return new ModelName(name).amongFiles(rows()).map(Row::json);
     }
 
@@ -124,11 +128,13 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
                 .filter(each -> List.of("ready", "incomplete")
                         .contains(each.path("state").asString()))
                 .orElse(null);
-        JsonNode entry = known != null && !(ModelResolver.isPath(typed) && typed.matches("(?is).*([/\\\\].*|\\.gguf)"))
+        JsonNode entry = known != null
+                        && !(ModelResolver.isPath(typed, environment::path)
+                                && typed.matches("(?is).*([/\\\\].*|\\.gguf)"))
                 ? known
                 : pullOrSuggest(typed);
         if (known == null && offer(typed, entry, store) instanceof DraftOffer offer) {
-            System.err.println(offer.text());
+            environment.note(offer.text());
         }
         return entry.path("name").asString();
     }
@@ -138,7 +144,7 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
         if (pulled.path("has_draft_file").asBoolean(false)) {
             return null;
         }
-        return DraftOffer.draftFile(typed, pulled) instanceof ModelResolver.DraftFile file
+        return DraftOffer.draftFile(environment, typed, pulled) instanceof ModelResolver.DraftFile file
                 ? DraftOffer.ofFile(file, typed, store.words())
                 : DraftOffer.of(pulled, all(), store.words());
     }
@@ -146,7 +152,7 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
     /** A bare name that cannot be pulled is most likely one of the swarm's, misspelt. */
     private JsonNode pullOrSuggest(String typed) throws IOException, InterruptedException {
         boolean mayBeMisspelt = !typed.contains("/")
-                && !ModelResolver.isPath(typed)
+                && !ModelResolver.isPath(typed, environment::path)
                 && Catalogue.find(typed) == null
                 && find(typed).isEmpty();
         String suggestion = mayBeMisspelt ? Suggestion.of(typed, names()) : "";
@@ -161,20 +167,25 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
 
     /** Shows the progress, and returns the model's entry. @param json whether the progress goes to standard output, as Ollama's lines before that of success */
     JsonNode pull(String typed, boolean json) throws IOException, InterruptedException {
-        var bar = new TransferProgress(false);
+        var bar = new TransferProgress(environment, false);
         var told = new AtomicReference<>("");
-        var goesOn = new Thread(
-                () -> System.err.println("\nThe pull goes on: shoal list shows how far it is, shoal rm ends it."));
-        Runtime.getRuntime().addShutdownHook(goesOn);
+        Lifetime.Hook goesOn = environment
+                .lifetime()
+                .atExit(
+                        "pull",
+                        () -> environment.note(
+                                "\nThe pull goes on: shoal list shows how far it is, shoal rm ends it."));
+
         try {
             page.call(
                     "POST",
                     "/api/pull",
-                    about(forMachine(typed)),
+                    about(forMachine(environment, typed)),
                     PullHeaders.of(
+                            environment,
                             machine,
-                            ModelResolver.isPath(typed) ? Map.of() : System.getenv(),
-                            line -> System.err.println(TerminalSize.now().wrap(line))),
+                            ModelResolver.isPath(typed, environment::path) ? Map.of() : environment.variables(),
+                            line -> Terminal.noteWrapped(environment, line)),
                     step -> {
                         String status = ErrorLine.printable(step.path("status").asString(""));
                         if (status.equals("success")) {
@@ -182,10 +193,10 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
                         }
                         boolean isRepeated = status.equals(told.getAndSet(status));
                         if (json) {
-                            System.out.println(step);
+                            environment.println(step);
                         } else if (step.has("note")) {
                             bar.endLine();
-                            System.err.println(TerminalSize.now().wrap(status));
+                            Terminal.noteWrapped(environment, status);
                         } else if (step.has("total")) {
                             bar.tell(
                                     status,
@@ -199,18 +210,18 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
                     });
         } finally {
             bar.endLine();
-            Runtime.getRuntime().removeShutdownHook(goesOn);
+            goesOn.cancel();
         }
         return require(typed);
     }
 
     /** The machine has another working directory, so it is told a file's whole path. */
-    static String forMachine(String typed) throws IOException {
+    static String forMachine(Environment environment, String typed) throws IOException {
         if (typed.isBlank()) {
             throw new IOException("the name is empty. Give a file, a folder or hf.co/OWNER/REPO.");
         }
-        return ModelResolver.isPath(typed)
-                ? Home.path(typed).toAbsolutePath().normalize().toString()
+        return ModelResolver.isPath(typed, environment::path)
+                ? environment.path(typed).toAbsolutePath().normalize().toString()
                 : typed;
     }
 
@@ -220,11 +231,11 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
                 .filter(entry -> ModelName.areSame(entry.path("name").asString(), name))
                 .isPresent();
         Map<String, String> headers = body.has("adapter") || body.has("draft")
-                ? PullHeaders.of(machine, System.getenv(), SwarmModels::note)
+                ? PullHeaders.of(environment, machine, environment.variables(), text -> note(environment, text))
                 : Map.of();
         page.call("POST", "/api/create", body.put("model", name), headers, step -> {
             if (!step.path("status").asString("").equals("success")) {
-                note(step.path("status").asString(""));
+                note(environment, step.path("status").asString(""));
             }
         });
         String original = body.path("from").asString();
@@ -235,8 +246,8 @@ public record SwarmModels(SwarmPage page, @Nullable MachineStore machine) {
                                 + (replaces ? ", in place of the model that had this name" : ""));
     }
 
-    static void note(String text) {
-        System.err.println(TerminalSize.now().wrap(ErrorLine.printable(text)));
+    static void note(Environment environment, String text) {
+        Terminal.noteWrapped(environment, ErrorLine.printable(text));
     }
 
     public void delete(String name, boolean sourcesOnly) throws IOException, InterruptedException {

@@ -7,6 +7,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.verticles.config.DefaultStore;
+import shoal.verticles.environment.Environment;
 
 /** Names the swarm that a command is about. */
 public final class SwarmStoreOption {
@@ -16,17 +17,23 @@ public final class SwarmStoreOption {
             description = "The store of shoal up or shoal join. Default: " + DefaultStore.MACHINE_HELP)
     private @Nullable Path named;
 
+    private final Environment environment;
+
+    public SwarmStoreOption(Environment environment) {
+        this.environment = environment;
+    }
+
     /** The same option for another command. */
     List<String> words() {
         return named == null ? List.of() : List.of("--store=" + named);
     }
 
     public Path root() {
-        return MachineStore.root(named);
+        return MachineStore.root(environment, named);
     }
 
     public Optional<MachineStore> findIfAny() throws IOException {
-        return MachineStore.find(named, MachineStore.OWNER, MachineStore.MEMBER);
+        return MachineStore.find(environment, named, MachineStore.OWNER, MachineStore.MEMBER);
     }
 
     public MachineStore find() throws IOException {
@@ -35,7 +42,8 @@ public final class SwarmStoreOption {
 
     /** Prefers a membership to an own swarm. */
     public MachineStore findMembership() throws IOException {
-        return MachineStore.find(named, MachineStore.MEMBER, MachineStore.OWNER).orElseThrow(this::none);
+        return MachineStore.find(environment, named, MachineStore.MEMBER, MachineStore.OWNER)
+                .orElseThrow(this::none);
     }
 
     private IOException none() {

@@ -29,6 +29,7 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -75,6 +76,12 @@ public final class ApplyTemplateCommand implements Callable<Integer> {
                     + " Without this they reach it unchanged, as in transformers.")
     private boolean adapt;
 
+    private final Environment environment;
+
+    ApplyTemplateCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         Map<String, @Nullable Object> variables = variables();
@@ -92,7 +99,8 @@ public final class ApplyTemplateCommand implements Callable<Integer> {
         if (generates != null && !(generates instanceof Boolean)) {
             throw wrong("has an 'add_generation_prompt' that is neither true nor false");
         }
-        Path source = from.template != null ? from.template : Models.resolve(Objects.requireNonNull(from.model));
+        Path source =
+                from.template != null ? from.template : Models.resolve(Objects.requireNonNull(from.model), environment);
         String prompt;
         try {
             ChatTemplate template = template(source);
@@ -102,7 +110,7 @@ public final class ApplyTemplateCommand implements Callable<Integer> {
         } catch (TemplateException failure) {
             throw LocalModel.inFile(source, failure);
         }
-        var out = Terminal.forModelText();
+        var out = Terminal.forModelText(environment);
         if (json) {
             out.println(JsonMapper.shared().writeValueAsString(Map.of("prompt", prompt)));
         } else {
@@ -132,8 +140,8 @@ public final class ApplyTemplateCommand implements Callable<Integer> {
 
     private void warn(String what, Set<String> names) {
         if (!names.isEmpty()) {
-            System.err.println(ErrorLine.printable("shoal: " + input + " has " + what + ": '"
-                    + String.join("', '", names) + "'. Check their spelling."));
+            environment.note(ErrorLine.printable("shoal: " + input + " has " + what + ": '" + String.join("', '", names)
+                    + "'. Check their spelling."));
         }
     }
 

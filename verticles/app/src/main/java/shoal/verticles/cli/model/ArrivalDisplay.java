@@ -10,19 +10,23 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.ModelArrival;
+import shoal.verticles.environment.Environment;
 
 /**
  * Tells on standard error how much of a model has arrived. The bar is drawn only while the user waits, never while an answer is printed.
  * For a whole file it does nothing. Safe for several threads.
  */
 final class ArrivalDisplay implements ModelArrival.Listener, AutoCloseable {
+    private final Environment environment;
     private final @Nullable ModelArrival arrival;
-    private final TransferProgress bar = new TransferProgress(false);
+    private final TransferProgress bar;
     private @Nullable ChatInput input;
     private boolean waiting;
     private boolean toldFirstToken;
 
-    ArrivalDisplay(FoundModel model) {
+    ArrivalDisplay(Environment environment, FoundModel model) {
+        this.environment = environment;
+        bar = new TransferProgress(environment, false);
         arrival = model.arrival();
         if (arrival != null) {
             arrival.listen(this);
@@ -66,12 +70,14 @@ final class ArrivalDisplay implements ModelArrival.Listener, AutoCloseable {
         waited();
         long here = arrival.verifiedBytes();
         if (!toldFirstToken && here < arrival.size()) {
-            System.err.printf(
-                    Locale.ROOT,
-                    "first token with %d %% of the model here (%,.1f of %,.1f MB); the rest arrives meanwhile%n",
-                    percent(here, arrival.size()),
-                    here / 1e6,
-                    arrival.size() / 1e6);
+            environment
+                    .err()
+                    .printf(
+                            Locale.ROOT,
+                            "first token with %d %% of the model here (%,.1f of %,.1f MB); the rest arrives meanwhile%n",
+                            percent(here, arrival.size()),
+                            here / 1e6,
+                            arrival.size() / 1e6);
         }
         toldFirstToken = true;
     }
@@ -113,7 +119,7 @@ final class ArrivalDisplay implements ModelArrival.Listener, AutoCloseable {
             progress(arrival.size());
         } catch (UncheckedIOException | CancellationException notWhole) {
             waited();
-            System.err.println("shoal: the model is not whole yet: " + ErrorLine.of(notWhole));
+            environment.note("shoal: the model is not whole yet: " + ErrorLine.of(notWhole));
         }
         waited();
     }
@@ -121,7 +127,7 @@ final class ArrivalDisplay implements ModelArrival.Listener, AutoCloseable {
     /** Ends without the rest. */
     void leave() {
         if (arrival != null && !arrival.isWhole()) {
-            System.err.println(percent(arrival.verifiedBytes(), arrival.size())
+            environment.note(percent(arrival.verifiedBytes(), arrival.size())
                     + " % of the model is in the store; the next start with this link goes on there.");
         }
     }

@@ -42,6 +42,7 @@ import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelfileText;
 import shoal.verticles.launcher.TemplateFile;
 import tools.jackson.databind.JsonNode;
@@ -70,7 +71,7 @@ public final class ChatCommand implements Callable<Integer> {
     private @Nullable String at;
 
     @Mixin
-    private final SwarmRequest swarm = new SwarmRequest();
+    private final SwarmRequest swarm;
 
     /** The model is a positional argument, or an option as in the other commands. */
     static final class Named {
@@ -96,7 +97,7 @@ public final class ChatCommand implements Callable<Integer> {
     private @Nullable Path template;
 
     @Mixin
-    private final ChatSettings settings = new ChatSettings();
+    private final ChatSettings settings;
 
     @Option(
             names = "--tokens",
@@ -141,6 +142,14 @@ public final class ChatCommand implements Callable<Integer> {
     private ModelPreset preset = ModelPreset.NONE;
     private final AtomicBoolean interrupted = new AtomicBoolean();
 
+    private final Environment environment;
+
+    ChatCommand(Environment environment) {
+        this.environment = environment;
+        swarm = new SwarmRequest(environment);
+        settings = new ChatSettings(environment);
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (tokens < 1) {
@@ -160,10 +169,10 @@ public final class ChatCommand implements Callable<Integer> {
         SwarmRequest.requireNone(
                 spec, Stream.of("--store", "--api-key-file", "--keep-alive"), "go with a swarm; leave MODEL out");
         String source = template == null ? null : TemplateFile.read(template);
-        preset = Models.preset(named.model(), System.getenv());
+        preset = Models.preset(named.model(), environment);
         tokens = samplingOptions.tokenLimit(tokens, preset);
-        try (FoundModel model = Models.find(named.model(), linkOptions);
-                var display = new ArrivalDisplay(model);
+        try (FoundModel model = Models.find(environment, named.model(), linkOptions);
+                var display = new ArrivalDisplay(environment, model);
                 LocalModel local = computeOptions.open(model, (_, _) -> tokens);
                 var _ = prefixOptions.attach(local, model, null);
                 Drafter drafter = draftOptions.open(local, model, computeOptions, tokens);
@@ -176,6 +185,7 @@ public final class ChatCommand implements Callable<Integer> {
                 throw LocalModel.inFile(template == null ? model.label() : template, failure);
             }
             var images = new ChatImages(
+                    environment,
                     () -> projectorOptions.find(named.model(), model.path()),
                     PictureInput.of(local.header()),
                     computeOptions.threads(),
@@ -198,8 +208,8 @@ public final class ChatCommand implements Callable<Integer> {
                     drafter,
                     images,
                     display);
-            new ChatLoop(conversation).converse(display::showIn);
-            if (ChatInput.isTyped()) {
+            new ChatLoop(environment, conversation).converse(display::showIn);
+            if (ChatInput.isTyped(environment)) {
                 display.leave();
             } else {
                 interrupted.set(false);
@@ -221,9 +231,12 @@ public final class ChatCommand implements Callable<Integer> {
         if (spec.commandLine().getParseResult().hasMatchedOption("--tokens")) {
             fields.put("max_tokens", tokens);
         }
-        var conversation = new SwarmConversation(swarm.page(at, "name a model: shoal chat MODEL"), fields, settings);
-        new ChatLoop(conversation).converse(_ -> {});
-        return conversation.hasFailed() && !ChatInput.isTyped() ? ExitCodes.FAILURE : CommandLine.ExitCode.OK;
+        var conversation =
+                new SwarmConversation(environment, swarm.page(at, "name a model: shoal chat MODEL"), fields, settings);
+        new ChatLoop(environment, conversation).converse(_ -> {});
+        return conversation.hasFailed() && !ChatInput.isTyped(environment)
+                ? ExitCodes.FAILURE
+                : CommandLine.ExitCode.OK;
     }
 
     /** Keeps the model's state for the messages so far. */
@@ -252,7 +265,7 @@ public final class ChatCommand implements Callable<Integer> {
                 Drafter drafter,
                 ChatImages images,
                 ArrivalDisplay display) {
-            super(ChatCommand.this.settings);
+            super(environment, ChatCommand.this.settings);
             this.header = header;
             this.display = display;
             this.images = images;
@@ -400,7 +413,7 @@ public final class ChatCommand implements Callable<Integer> {
                                     JsonMapper.shared().treeToValue(schema, Object.class)))
                     : sampling();
             ReplyDecoder decoder = format.decoder(ids, Continuation.NONE, ToolSignatures.NONE, stops, chosen.grammar());
-            var reply = new ChatReply(settings);
+            var reply = new ChatReply(environment, settings);
             var logprobs = new ArrayList<Map<String, Object>>();
             var request = new GenerationRequest(
                     ids.stream().mapToInt(Integer::intValue).toArray(),
@@ -448,9 +461,10 @@ public final class ChatCommand implements Callable<Integer> {
             }
             reply.end(told);
             if (!settings.json && stopped == Generation.Stop.CANCELLED) {
-                tell("(stopped)");
+                tell(environment, "(stopped)");
             } else if (!settings.json && stopped == Generation.Stop.LENGTH) {
                 tell(
+                        environment,
                         generation.tokens().size() == room
                                 ? "(the context of "
                                         + (generation.promptTokens().size() + room)

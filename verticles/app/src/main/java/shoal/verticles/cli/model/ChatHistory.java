@@ -12,7 +12,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.Home;
+import shoal.verticles.config.Variable;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.environment.Environment;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -23,15 +25,17 @@ final class ChatHistory {
     /** A pasted document is not worth calling back. */
     private static final int MAX_LENGTH = 8192;
 
+    private final Environment environment;
     private final @Nullable Path file;
     private boolean keeps;
 
-    ChatHistory(Map<String, String> environment) {
-        file = Home.of(environment).directory() instanceof Path home
+    ChatHistory(Environment environment, Map<String, String> variables) {
+        this.environment = environment;
+        file = Home.of(variables).directory() instanceof Path home
                 ? home.resolve(".shoal").resolve("history")
                 : null;
-        keeps = Stream.of("SHOAL_NOHISTORY", "OLLAMA_NOHISTORY")
-                .allMatch(name -> environment.getOrDefault(name, "").strip().matches("(?i)|0|false"));
+        keeps = Stream.of(Variable.SHOAL_NOHISTORY, Variable.OLLAMA_NOHISTORY)
+                .allMatch(name -> name.in(variables).strip().matches("(?i)|0|false"));
     }
 
     void keep(boolean fromNowOn) {
@@ -80,7 +84,7 @@ final class ChatHistory {
                     AtomicFile.Option.OWNER_ONLY);
         } catch (IOException failure) {
             keeps = false;
-            Conversation.tell("(the history is not kept: " + ErrorLine.of(failure) + ")");
+            Conversation.tell(environment, "(the history is not kept: " + ErrorLine.of(failure) + ")");
         }
     }
 }

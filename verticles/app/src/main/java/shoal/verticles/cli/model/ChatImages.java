@@ -27,7 +27,7 @@ import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.config.Home;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.image.ImageFile;
 
 /** The images of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
@@ -50,7 +50,10 @@ final class ChatImages {
     /** The marks that go before the next message. */
     private String pending = "";
 
-    ChatImages(Finder finder, PictureInput input, int threads, int maxTokens) {
+    private final Environment environment;
+
+    ChatImages(Environment environment, Finder finder, PictureInput input, int threads, int maxTokens) {
+        this.environment = environment;
         this.finder = finder;
         this.input = input;
         this.threads = threads;
@@ -65,7 +68,7 @@ final class ChatImages {
             if (projectorFile != null) {
                 try (ModelFile file = ModelFile.open(projectorFile)) {
                     if (ProjectorConfig.of(file.header()).hasAudio()) {
-                        System.err.println(
+                        environment.note(
                                 ErrorLine.printable(projectorFile.getFileName() + ": " + ProjectorConfig.AUDIO_NOTE));
                     }
                 }
@@ -90,7 +93,7 @@ final class ChatImages {
                 throw new MalformedException("it takes " + image.grid().tokens() + " tokens, but the context length is "
                         + room + "; pass a lower --picture-tokens");
             }
-            System.err.println("(reading " + name + ": " + file.width() + " × " + file.height() + " pixels, "
+            environment.note("(reading " + name + ": " + file.width() + " × " + file.height() + " pixels, "
                     + image.grid().tokens() + " tokens)");
             vectors.computeIfAbsent(
                     image, _ -> projector.encode(projector.config().resize(file.decode(), image), cancelled));
@@ -103,16 +106,16 @@ final class ChatImages {
     }
 
     /** A file that is dragged into a terminal comes in quotes, with escaped blanks, or as a URL. */
-    static Optional<Path> find(String typed) {
+    static Optional<Path> find(Environment environment, String typed) {
         String bare = typed.replaceFirst("^[\"'‘“](.*)[\"'’”]$", "$1");
         return Stream.of(
                         typed,
                         bare,
                         bare.replaceAll("\\\\(.)", "$1"),
                         LinkText.decode(bare.replaceFirst("^file://(/(?=\\w:))?", "")))
-                .filter(form -> new File(Home.ofUser().expand(form)).isFile())
+                .filter(form -> new File(environment.home().expand(form)).isFile())
                 .findFirst()
-                .map(Home::path);
+                .map(environment::path);
     }
 
     /** Puts the images that were added since the last message before this one. */

@@ -21,6 +21,7 @@ import org.jline.terminal.TerminalBuilder;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.library.Windows;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 
 /** Where the messages of a chat come from. */
 interface ChatInput extends AutoCloseable {
@@ -39,13 +40,13 @@ interface ChatInput extends AutoCloseable {
     @Override
     void close();
 
-    static boolean isTyped() {
-        return System.console() != null && System.console().isTerminal();
+    static boolean isTyped(Environment environment) {
+        return environment.isInteractive();
     }
 
     /** The terminal, where there is one; else standard input, without signs. @param commands that the tabulator completes */
-    static ChatInput open(List<String> commands, ChatHistory history, Runnable stopsReply) {
-        if (isTyped()) {
+    static ChatInput open(Environment environment, List<String> commands, ChatHistory history, Runnable stopsReply) {
+        if (isTyped(environment)) {
             try {
                 // Its question to the terminal about graphemes would swallow what was typed while the model loaded.
                 Terminal terminal = TerminalBuilder.builder()
@@ -55,12 +56,12 @@ interface ChatInput extends AutoCloseable {
                 if (Windows.IS_HERE) { // There JLine takes the signal over, and would end the process.
                     terminal.handle(Terminal.Signal.INT, _ -> stopsReply.run());
                 }
-                return new Edited(terminal, commands, history);
+                return new Edited(environment, terminal, commands, history);
             } catch (IOException | IllegalStateException noTerminal) {
-                return new Piped(true); // typed without editing
+                return new Piped(environment, true); // typed without editing
             }
         }
-        return new Piped(false);
+        return new Piped(environment, false);
     }
 
     /** Lines that can be edited and called back. */
@@ -72,7 +73,10 @@ interface ChatInput extends AutoCloseable {
         private final ChatHistory history;
         private boolean suspends;
 
-        Edited(Terminal terminal, List<String> commands, ChatHistory history) {
+        private final Environment environment;
+
+        Edited(Environment environment, Terminal terminal, List<String> commands, ChatHistory history) {
+            this.environment = environment;
             this.history = history;
             this.terminal = terminal;
             var whole = new DefaultParser();
@@ -138,7 +142,7 @@ interface ChatInput extends AutoCloseable {
                     begun = interrupted.getPartialLine();
                     if (!suspends) {
                         if (begun.isEmpty() && next.equals(FIRST_SIGN)) {
-                            System.err.println("Ctrl-D or /bye ends.");
+                            environment.note("Ctrl-D or /bye ends.");
                         }
                         throw new CancellationException();
                     }
@@ -165,19 +169,22 @@ interface ChatInput extends AutoCloseable {
         private final boolean signs;
         private @Nullable BufferedReader in;
 
-        Piped(boolean signs) {
+        private final Environment environment;
+
+        Piped(Environment environment, boolean signs) {
+            this.environment = environment;
             this.signs = signs;
         }
 
         @Override
         public @Nullable String line(String sign) throws IOException {
             if (signs) {
-                System.err.print(sign);
-                System.err.flush();
+                environment.err().print(sign);
+                environment.err().flush();
             }
             try {
                 if (in == null) {
-                    in = TextFile.reader(System.in);
+                    in = TextFile.reader(environment.in());
                 }
                 return in.readLine();
             } catch (CharacterCodingException otherText) {

@@ -12,7 +12,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.ShowCommand;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.config.Suggestion;
-import shoal.verticles.launcher.Signals;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -83,24 +83,28 @@ final class ChatLoop {
             /show modelfile   its definition, to edit for shoal create
             /show license     where its licence is found""";
 
+    private final Environment environment;
     private final Conversation conversation;
     private final ChatSettings settings;
-    private final ChatHistory history = new ChatHistory(System.getenv());
+    private final ChatHistory history;
 
-    ChatLoop(Conversation conversation) {
+    ChatLoop(Environment environment, Conversation conversation) {
+        this.environment = environment;
+        history = new ChatHistory(environment, environment.variables());
         this.conversation = conversation;
         settings = conversation.settings;
     }
 
     /** Talks until the input ends. @param opened gets the input before the first line is read */
     void converse(Consumer<ChatInput> opened) throws IOException, InterruptedException {
-        boolean handled = Signals.on("INT", conversation::stop);
+        boolean handled = environment.lifetime().onSignal("INT", conversation::stop);
         if (!settings.json) {
             Conversation.tell(
+                    environment,
                     "/help tells what there is; " + (handled ? "Ctrl-C stops a reply, " : "") + "Ctrl-D or /bye ends.");
         }
         conversation.reset();
-        try (ChatInput in = ChatInput.open(COMMANDS, history, conversation::stop)) {
+        try (ChatInput in = ChatInput.open(environment, COMMANDS, history, conversation::stop)) {
             opened.accept(in);
             for (ChatEntry entry = next(in);
                     !List.of("/bye", "/quit", "/exit").contains(entry.command());
@@ -108,7 +112,7 @@ final class ChatLoop {
                 try {
                     obey(entry);
                 } catch (IOException | MalformedException | IllegalArgumentException | CancellationException failure) {
-                    Conversation.tell("shoal: " + ErrorLine.of(failure));
+                    Conversation.tell(environment, "shoal: " + ErrorLine.of(failure));
                 }
             }
         }
@@ -123,7 +127,7 @@ final class ChatLoop {
             return new ChatEntry("", "");
         }
         if (!settings.json) {
-            System.out.println();
+            environment.out().println();
         }
         return new ChatEntry("/bye", "");
     }
@@ -138,20 +142,22 @@ final class ChatLoop {
             }
             case "/help", "/?" ->
                 Conversation.tell(
+                        environment,
                         switch (text.replace("/", "")) {
                             case "set" -> SET;
                             case "show" -> SHOW;
                             case "keys", "shortcut", "shortcuts" -> KEYS;
                             default -> HELP;
                         });
-            case "/set" -> Conversation.tell(set(firstWord(text), rest(text)));
-            case "/show" -> System.err.println(show(firstWord(text)).stripTrailing());
+            case "/set" -> Conversation.tell(environment, set(firstWord(text), rest(text)));
+            case "/show" -> environment.note(show(firstWord(text)).stripTrailing());
             case "/list" ->
-                Conversation.tell(String.join("\n", conversation.swarm().names()));
+                Conversation.tell(
+                        environment, String.join("\n", conversation.swarm().names()));
             case "/load" -> load(name(entry));
             case "/save" -> save(name(entry));
             case "/image" ->
-                conversation.addImage(ChatImages.find(text)
+                conversation.addImage(ChatImages.find(environment, text)
                         .orElseThrow(() -> new IOException((text.isEmpty() ? "no file is named" : text + " is no file")
                                 + "; write /image FILE, and your question in the next line")));
             case "/reset", "/clear" -> {
@@ -168,16 +174,18 @@ final class ChatLoop {
                         + (text.isEmpty() ? "with the model's own system prompt." : "with this system prompt."));
             }
             default ->
-                Conversation.tell("There is no " + entry.command() + "; /help tells what there is."
-                        + (Suggestion.of(entry.command(), COMMANDS) instanceof String near && !near.isEmpty()
-                                ? near
-                                : " To send it as a message, put it between \"\"\" and \"\"\"."));
+                Conversation.tell(
+                        environment,
+                        "There is no " + entry.command() + "; /help tells what there is."
+                                + (Suggestion.of(entry.command(), COMMANDS) instanceof String near && !near.isEmpty()
+                                        ? near
+                                        : " To send it as a message, put it between \"\"\" and \"\"\"."));
         }
     }
 
     private void confirm(String done) {
         if (!settings.json) {
-            Conversation.tell(done);
+            Conversation.tell(environment, done);
         }
     }
 

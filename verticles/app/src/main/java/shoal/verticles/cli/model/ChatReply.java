@@ -11,13 +11,15 @@ import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 /** One reply of a chat. The answer is printed to standard output and the thoughts to standard error, as they come. */
 final class ChatReply {
+    private final Environment environment;
     private final ChatSettings settings;
-    private final PrintStream out = Terminal.forModelText();
-    private final PrintStream err = Terminal.escaping(System.err, StandardCharsets.UTF_8);
+    private final PrintStream out;
+    private final PrintStream err;
     private final @Nullable WordWrap textWrap;
     private final @Nullable WordWrap thoughtWrap;
     private final StringBuilder text = new StringBuilder();
@@ -30,11 +32,14 @@ final class ChatReply {
     /** Shows that the model is at work while its thoughts are hidden. */
     private @Nullable StatusLine hidden;
 
-    ChatReply(ChatSettings settings) {
+    ChatReply(Environment environment, ChatSettings settings) {
+        this.environment = environment;
+        out = Terminal.forModelText(environment);
+        err = Terminal.escaping(environment.err(), StandardCharsets.UTF_8);
         this.settings = settings;
         // A line break within a string would spoil JSON for whoever copies it.
-        textWrap = wrap(settings.schema == null && Terminal.showsOutput());
-        thoughtWrap = wrap(Terminal.showsErrors());
+        textWrap = wrap(settings.schema == null && Terminal.showsOutput(environment));
+        thoughtWrap = wrap(Terminal.showsErrors(environment));
     }
 
     private @Nullable WordWrap wrap(boolean isShown) {
@@ -58,8 +63,8 @@ final class ChatReply {
         if (!settings.json && !settings.hidesThoughts) {
             print(err, thoughtWrap, thinking ? more : "(thinking) " + more);
             thinking = true;
-        } else if (!settings.json && !begun && hidden == null && TerminalSize.isTerminal()) {
-            hidden = new StatusLine();
+        } else if (!settings.json && !begun && hidden == null && TerminalSize.isTerminal(environment)) {
+            hidden = new StatusLine(environment);
             hidden.show("thinking");
         }
         thought.append(more);
@@ -124,7 +129,7 @@ final class ChatReply {
         }
         Output.show(out, (settings.json ? JsonMapper.shared().writeValueAsString(line) : "") + System.lineSeparator());
         if (!settings.json && !speed.isEmpty()) {
-            Conversation.tell(speed);
+            Conversation.tell(environment, speed);
         }
     }
 

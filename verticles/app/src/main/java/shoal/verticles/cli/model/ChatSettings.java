@@ -15,8 +15,8 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -90,8 +90,13 @@ final class ChatSettings {
     /** The JSON schema of answers; null for any text. */
     @Nullable JsonNode schema;
 
+    private final Environment environment;
     private final Map<String, Double> parameters = new TreeMap<>();
     private List<String> stop = List.of();
+
+    ChatSettings(Environment environment) {
+        this.environment = environment;
+    }
 
     /** Keeps a bare {@code --think} from taking the model's name or the prompt for its value. */
     static final class LevelOrNothing implements IParameterPreprocessor {
@@ -126,14 +131,15 @@ final class ChatSettings {
     void format(String typed) throws IOException {
         String given = typed.equalsIgnoreCase("json") ? "{\"type\":\"object\"}" : typed.strip();
         if (!given.startsWith("{") && !given.startsWith("@")) {
-            if (!new File(Home.ofUser().expand(given)).isFile()) {
+            if (!new File(environment.home().expand(given)).isFile()) {
                 throw new IllegalArgumentException("format is '" + Bounds.abridge(typed, 40)
                         + "', allowed are json, a JSON schema, or a file that has one");
             }
             given = "@" + given;
         }
-        JsonNode read = SamplingOptions.schema(given);
-        SamplingOptions.gbnf(read); // A schema that no grammar holds is refused now, and not at each message.
+        JsonNode read = SamplingOptions.schema(environment, given);
+        SamplingOptions.gbnf(
+                environment, read); // A schema that no grammar holds is refused now, and not at each message.
         schema = read;
     }
 

@@ -14,6 +14,7 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.gguf.Gguf;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.config.Amounts;
+import shoal.verticles.environment.Environment;
 
 /** The options of local inference. */
 final class ComputeOptions {
@@ -70,12 +71,19 @@ final class ComputeOptions {
     /** How many snapshots there is memory for, once a model is open. */
     private int snapshots;
 
+    private final Environment environment;
+
+    ComputeOptions(Environment environment) {
+        this.environment = environment;
+    }
+
     /** How many positions a sequence will have at most, told by the model's metadata and tokenizer. */
     interface Positions extends ToLongBiFunction<Gguf, Tokenizer> {}
 
     /** Opens a model if there is memory for it and so many positions; the cache grows only as it is used. */
     LocalModel open(FoundModel model, Positions positions) throws IOException {
         LocalModel opened = LocalModel.open(
+                environment,
                 model,
                 provider(),
                 threads,
@@ -123,6 +131,7 @@ final class ComputeOptions {
     /** Opens a draft model if there is memory for it beside that one, which was opened for so many positions. */
     LocalModel openDraft(Path draft, LocalModel model, long positions, boolean onCpu) throws IOException {
         return LocalModel.open(
+                environment,
                 new FoundModel(draft),
                 onCpu ? KernelSettings.CPU : provider(),
                 threads,

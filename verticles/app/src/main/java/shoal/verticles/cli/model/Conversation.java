@@ -8,8 +8,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
 /** The messages of a chat so far, wherever the model runs. */
@@ -29,13 +30,16 @@ abstract class Conversation {
     /** A reply that was stopped before its first token. The next question drops it, or the model would copy the silence. */
     private @Nullable Map<String, Object> stoppedEmpty;
 
-    Conversation(ChatSettings settings) {
+    private final Environment environment;
+
+    Conversation(Environment environment, ChatSettings settings) {
+        this.environment = environment;
         this.settings = settings;
     }
 
     /** Prints a line of Shoal's own. */
-    static void tell(String text) {
-        System.err.println(TerminalSize.now().wrap(text));
+    static void tell(Environment environment, String text) {
+        Terminal.noteWrapped(environment, text);
     }
 
     /** The model, in the form of {@code /api/show}. */
@@ -100,6 +104,7 @@ abstract class Conversation {
     final void tellForgetting() {
         if (!toldForgetting) {
             tell(
+                    environment,
                     "(this chat has outgrown the context, so the model no longer sees its oldest turns; /clear begins anew)");
         }
         toldForgetting = true;
@@ -118,9 +123,10 @@ abstract class Conversation {
 
     final void again() {
         if (!endsWith("assistant")) {
-            System.err.println("There is no question yet.");
+            environment.note("There is no question yet.");
         } else if (!mayVary()) {
             tell(
+                    environment,
                     "The answer would be the same: the likeliest tokens are taken. For others: /set parameter temperature 0.8");
         } else {
             variation++;
@@ -130,13 +136,13 @@ abstract class Conversation {
     }
 
     final void show() {
-        messages.forEach(message -> System.err.println(message.get("role") + ": " + shown(message.get("content"))));
+        messages.forEach(message -> environment.note(message.get("role") + ": " + shown(message.get("content"))));
     }
 
     /** @param typed the part of the question in which a picture's path means that picture */
     final void ask(String question, String typed) throws IOException, InterruptedException {
         failed = true;
-        String asked = addNamedImages(typed) == 1 ? NamedPictures.withoutLoosePath(question) : question;
+        String asked = addNamedImages(typed) == 1 ? NamedPictures.withoutLoosePath(environment, question) : question;
         if (!messages.isEmpty() && messages.getLast() == stoppedEmpty) {
             messages.subList(messages.size() - 2, messages.size()).clear();
         }
@@ -148,14 +154,16 @@ abstract class Conversation {
 
     /** Returns how many it has added. */
     private int addNamedImages(String text) throws IOException, InterruptedException {
-        List<Path> named = NamedPictures.in(text);
+        List<Path> named = NamedPictures.in(environment, text);
         if (named.isEmpty()) {
             if (NamedPictures.meantIn(text).orElse(null) instanceof String missing && sees()) {
-                tell("(" + missing + " is no file, so the model gets no picture)");
+                tell(environment, "(" + missing + " is no file, so the model gets no picture)");
             }
         } else if (!sees()) {
-            tell("(this model sees no pictures, so it gets only the name of "
-                    + named.getFirst().getFileName() + ")");
+            tell(
+                    environment,
+                    "(this model sees no pictures, so it gets only the name of "
+                            + named.getFirst().getFileName() + ")");
         } else {
             try {
                 for (Path file : named) {
@@ -179,7 +187,7 @@ abstract class Conversation {
         } catch (IOException | TemplateException | IllegalArgumentException | IllegalStateException failure) {
             failed = true;
             messages.removeLast(); // The question is dropped, so that the user can rephrase it.
-            tell("shoal: " + ErrorLine.printable(String.valueOf(failure.getMessage())));
+            tell(environment, "shoal: " + ErrorLine.printable(String.valueOf(failure.getMessage())));
         }
     }
 

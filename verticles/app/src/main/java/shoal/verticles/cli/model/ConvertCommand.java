@@ -22,6 +22,7 @@ import shoal.codec.gguf.GgmlType;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelResolver;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -55,6 +56,12 @@ public final class ConvertCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
+    private final Environment environment;
+
+    ConvertCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         if (type == null
@@ -64,9 +71,9 @@ public final class ConvertCommand implements Callable<Integer> {
                     out + " is a type. Name the file to write before it: shoal convert MODEL model.gguf " + out);
         }
         FileType wanted = type == null ? null : FileType.of(type, ModelConverter.types());
-        ModelResolver.Checkpoint source =
-                Models.checkpoint(modelName, wanted, out.toAbsolutePath().resolveSibling(""));
-        var progress = new TransferProgress(false);
+        ModelResolver.Checkpoint source = Models.checkpoint(
+                environment, modelName, wanted, out.toAbsolutePath().resolveSibling(""));
+        var progress = new TransferProgress(environment, false);
         String label = String.valueOf(out.getFileName());
         Path projector;
         try {
@@ -95,7 +102,7 @@ public final class ConvertCommand implements Callable<Integer> {
             if (projector != null) {
                 result.put("projector", projector.toString());
             }
-            System.out.println(
+            environment.println(
                     json
                             ? JsonMapper.shared().writeValueAsString(result)
                             : String.format(
@@ -106,7 +113,7 @@ public final class ConvertCommand implements Callable<Integer> {
                                     file.sizeBytes(),
                                     types));
             if (projector != null && !json) {
-                System.out.println(projector + "  its projector, for pictures");
+                environment.println(projector + "  its projector, for pictures");
             }
         }
     }

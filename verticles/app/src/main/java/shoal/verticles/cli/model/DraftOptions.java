@@ -7,6 +7,7 @@ import shoal.bridge.generate.Drafter;
 import shoal.bridge.generate.PromptLookup;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 
 /** The options of speculative decoding. */
 final class DraftOptions {
@@ -22,6 +23,12 @@ final class DraftOptions {
 
     @Option(names = "--no-draft", description = "Compute one token in each step, without speculative decoding.")
     private boolean none;
+
+    private final Environment environment;
+
+    DraftOptions(Environment environment) {
+        this.environment = environment;
+    }
 
     /** Whether the user has named a source, and so wants to hear how it did. */
     boolean isNamed() {
@@ -49,9 +56,9 @@ final class DraftOptions {
         if (none || draft == null && model.expertCounts() != null) {
             return (_, _) -> new int[0];
         }
-        var sibling = new LocalSibling(model, file, compute, positions);
+        var sibling = new LocalSibling(environment, model, file, compute, positions);
         if (draft != null) {
-            sibling.open(Models.resolve(draft));
+            sibling.open(Models.resolve(draft, environment));
         }
         return sibling;
     }

@@ -42,6 +42,7 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.launcher.TemplateFile;
 import tools.jackson.databind.JsonNode;
@@ -130,7 +131,7 @@ public final class GenerateCommand implements Callable<Integer> {
     private PrefixOptions prefixOptions;
 
     @Mixin
-    private final SwarmRequest swarm = new SwarmRequest();
+    private final SwarmRequest swarm;
 
     @Option(
             names = "--secret-file",
@@ -152,9 +153,16 @@ public final class GenerateCommand implements Callable<Integer> {
 
     private ModelPreset preset = ModelPreset.NONE;
 
+    private final Environment environment;
+
+    GenerateCommand(Environment environment) {
+        this.environment = environment;
+        swarm = new SwarmRequest(environment);
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
-        var out = Terminal.forModelText();
+        var out = Terminal.forModelText(environment);
         Sampling sampling = samplingOptions.sampling(json);
         if (where.at == null || !where.at.isEmpty() && !where.at.contains("://")) {
             requireNone(Stream.of("--store", "--api-key-file"), "go with --at and no value, or a page's address");
@@ -172,11 +180,11 @@ public final class GenerateCommand implements Callable<Integer> {
         if (!chat) {
             requireNone(Stream.of("--chat-template"), "go with --chat");
         }
-        preset = where.model == null ? ModelPreset.NONE : Models.preset(where.model, System.getenv());
+        preset = where.model == null ? ModelPreset.NONE : Models.preset(where.model, environment);
         preset = template == null ? preset : preset.withChatTemplate(TemplateFile.read(template));
         tokens = samplingOptions.tokenLimit(tokens, preset);
-        try (FoundModel model = where.model == null ? bundled() : Models.find(where.model, linkOptions);
-                var display = new ArrivalDisplay(model)) {
+        try (FoundModel model = where.model == null ? bundled() : Models.find(environment, where.model, linkOptions);
+                var display = new ArrivalDisplay(environment, model)) {
             end(out, here(model, display, out, sampling));
             display.finish();
         }
@@ -185,9 +193,9 @@ public final class GenerateCommand implements Callable<Integer> {
 
     private FoundModel bundled() throws IOException {
         if (!json) {
-            System.err.println("The bundled model only continues children's stories; --model names another one.");
+            environment.note("The bundled model only continues children's stories; --model names another one.");
         }
-        return new FoundModel(BundledModel.temporaryCopy());
+        return new FoundModel(BundledModel.temporaryCopy(environment));
     }
 
     private void end(PrintStream out, Map<String, Object> result) {
@@ -224,7 +232,7 @@ public final class GenerateCommand implements Callable<Integer> {
             List<Object> logprobs = new ArrayList<>();
             var shown = new StringBuilder();
             if (where.model == null && !json) {
-                System.err.print(System.lineSeparator() + prompt);
+                environment.err().print(System.lineSeparator() + prompt);
             }
             display.waiting();
             Generation generation = generator.generate(request, token -> {
@@ -244,7 +252,7 @@ public final class GenerateCommand implements Callable<Integer> {
             if (local.expertCounts() instanceof ExpertCounts counts) {
                 result.put("experts", LocalExperts.json(counts));
                 if (!json) {
-                    System.err.print(System.lineSeparator() + LocalExperts.summary(counts));
+                    environment.err().print(System.lineSeparator() + LocalExperts.summary(counts));
                 }
             }
             // The counts depend on measured times, and all else is the same in each run.
@@ -252,11 +260,13 @@ public final class GenerateCommand implements Callable<Integer> {
                 result.put("drafted", generation.drafted());
                 result.put("accepted", generation.accepted());
                 if (!json && draftOptions.isNamed()) {
-                    System.err.printf(
-                            Locale.ROOT,
-                            "%n%,d of %,d drafted tokens were right",
-                            generation.accepted(),
-                            generation.drafted());
+                    environment
+                            .err()
+                            .printf(
+                                    Locale.ROOT,
+                                    "%n%,d of %,d drafted tokens were right",
+                                    generation.accepted(),
+                                    generation.drafted());
                 }
             }
             if (sampling.logprobs() > 0) {
@@ -281,7 +291,7 @@ public final class GenerateCommand implements Callable<Integer> {
             return atPage(swarm.page(at, "name a model with --model"), out, sampling);
         }
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
-        try (var client = new GenerateClient(secret, "shoal " + Version.number())) {
+        try (var client = new GenerateClient(environment, secret, "shoal " + Version.number())) {
             if (receipt != null) {
                 client.askForReceipts();
             }
@@ -298,7 +308,7 @@ public final class GenerateCommand implements Callable<Integer> {
             if (!answer.exact()) {
                 result.put("exact", false); // An exact answer reads the same as one process's.
                 if (!json) {
-                    System.err.println(
+                    environment.note(
                             "\nMachines that compute other bits took part, so the same request may give other tokens.");
                 }
             }

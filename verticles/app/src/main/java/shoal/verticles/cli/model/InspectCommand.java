@@ -44,6 +44,7 @@ import shoal.codec.gguf.VocabularyFile;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Forecast;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.hub.ModelPreview;
@@ -75,22 +76,30 @@ public final class InspectCommand implements Callable<Integer> {
     private boolean download;
 
     @Mixin
-    private final SwarmStoreOption store = new SwarmStoreOption();
+    private final SwarmStoreOption store;
 
     @Mixin
     private final ContextOptions context = new ContextOptions();
 
+    private final Environment environment;
+
+    InspectCommand(Environment environment) {
+        this.environment = environment;
+        store = new SwarmStoreOption(environment);
+    }
+
     @Override
     public Integer call() throws IOException {
-        ModelPreview model =
-                download ? ModelPreview.of(Models.resolve(modelName)) : Models.preview(modelName, System.getenv());
+        ModelPreview model = download
+                ? ModelPreview.of(Models.resolve(modelName, environment))
+                : Models.preview(modelName, environment);
         Path path = model.path();
         try (ModelFile file = model.isHere() ? ModelFile.open(path) : null) {
             Map<String, Object> found = described(model, file == null ? new AbsentTensors(model.header()) : file);
             if (!model.downloads().isEmpty() && Objects.equals(found.get("runs_here"), true)) {
                 found.put("forecast", forecast(model.header()));
             }
-            System.out.print(json ? JsonMapper.shared().writeValueAsString(found) + "\n" : text(found));
+            environment.out().print(json ? JsonMapper.shared().writeValueAsString(found) + "\n" : text(found));
             return CommandLine.ExitCode.OK;
         } catch (MalformedException malformed) {
             throw LocalModel.inFile(path, malformed);
@@ -100,7 +109,8 @@ public final class InspectCommand implements Callable<Integer> {
     private Object forecast(Gguf header) {
         ModelNeeds needs = context.needs(header);
         try {
-            Forecast forecast = Capacities.survey(store, List.of(needs)).forecast(needs);
+            Forecast forecast =
+                    Capacities.survey(environment, store, List.of(needs)).forecast(needs);
             return json
                     ? forecast.toJson()
                     : forecast.where() + (forecast.speed().isEmpty() ? "" : ", " + forecast.speed());

@@ -8,6 +8,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.environment.Environment;
 
 /** Says why a request waits, for its model or in mid-answer: on a terminal in a line that goes again, and else on standard error. */
 final class LoadNotice implements AutoCloseable {
@@ -16,6 +17,7 @@ final class LoadNotice implements AutoCloseable {
     /** A log gets a line when the wait begins, and then no more often than this. */
     private static final Duration LOG_INTERVAL = Duration.ofSeconds(20);
 
+    private final Environment environment;
     private final Thread asking;
     private @Nullable StatusLine line;
     private String said = "";
@@ -23,7 +25,8 @@ final class LoadNotice implements AutoCloseable {
     private boolean isInLine;
     private volatile boolean ended;
 
-    LoadNotice(SwarmPage page, String model) {
+    LoadNotice(Environment environment, SwarmPage page, String model) {
+        this.environment = environment;
         asking = Thread.ofPlatform().daemon().name("load notice").start(() -> follow(page, model));
     }
 
@@ -50,7 +53,7 @@ final class LoadNotice implements AutoCloseable {
     private synchronized void loads(String model, String reason) {
         if (!ended) {
             show(
-                    TerminalSize.isTerminal()
+                    TerminalSize.isTerminal(environment)
                             ? reason.replaceFirst("^" + Pattern.quote(model) + " is loading: ", "")
                             : reason);
         }
@@ -59,8 +62,8 @@ final class LoadNotice implements AutoCloseable {
     /** Shows what an answer that has begun waits for. */
     synchronized void awaits(String reason) {
         if (ended) {
-            if (isInLine && TerminalSize.isTerminal()) {
-                System.out.println();
+            if (isInLine && TerminalSize.isTerminal(environment)) {
+                environment.out().println();
                 isInLine = false;
             }
             show(reason);
@@ -72,12 +75,12 @@ final class LoadNotice implements AutoCloseable {
             return;
         }
         said = reason;
-        if (TerminalSize.isTerminal()) {
-            line = line == null ? new StatusLine() : line;
+        if (TerminalSize.isTerminal(environment)) {
+            line = line == null ? new StatusLine(environment) : line;
             line.show(reason);
         } else if (!reason.isEmpty() && System.nanoTime() - loggedNanos >= LOG_INTERVAL.toNanos()) {
             loggedNanos = System.nanoTime();
-            System.err.println("(" + ErrorLine.printable(reason) + ")");
+            environment.note("(" + ErrorLine.printable(reason) + ")");
         }
     }
 

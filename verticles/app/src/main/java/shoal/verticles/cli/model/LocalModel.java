@@ -30,6 +30,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.ModelArrival;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.inferencestage.StageHost;
 
 /** A whole model opened in this process; owns file, kernels and generator. */
@@ -49,8 +50,10 @@ public final class LocalModel implements AutoCloseable {
     }
 
     /** @param kernelName a provider, or null or auto for the fastest; threads 0 for one a core */
-    public static LocalModel open(Path model, @Nullable String kernelName, int threads) throws IOException {
+    public static LocalModel open(Environment environment, Path model, @Nullable String kernelName, int threads)
+            throws IOException {
         return open(
+                environment,
                 new FoundModel(model),
                 kernelName,
                 threads,
@@ -69,6 +72,7 @@ public final class LocalModel implements AutoCloseable {
      * @param check throws if it finds something; it gives the bytes that paged experts may take, or 0 to map them all
      */
     static LocalModel open(
+            Environment environment,
             FoundModel model,
             @Nullable String kernelName,
             int threads,
@@ -99,7 +103,7 @@ public final class LocalModel implements AutoCloseable {
             if (file == null) {
                 file = Objects.requireNonNull(arrival).begin();
             }
-            TensorSource source = source(file, arrival, kernels);
+            TensorSource source = source(environment, file, arrival, kernels);
             if (expertBytes > 0) {
                 experts = LocalExperts.open(file, arrival, expertBytes);
                 source = new PagedModel(source, experts);
@@ -107,12 +111,12 @@ public final class LocalModel implements AutoCloseable {
             LocalGenerator generator =
                     LocalGenerator.open(source, tokenizer, new StageSettings(kernels, maxContext, cache));
             if (experts != null) {
-                System.err.println(LocalExperts.plan(experts));
+                environment.note(LocalExperts.plan(experts));
             }
             if (!generator.placement().isEmpty()) {
-                System.err.println(generator.placement());
+                environment.note(generator.placement());
             }
-            generator.passedOver().forEach(note -> System.err.println(ErrorLine.printable(note)));
+            generator.passedOver().forEach(note -> environment.note(ErrorLine.printable(note)));
             return new LocalModel(file, kernels, experts, generator);
         } catch (IOException | RuntimeException failure) {
             if (experts != null) {
@@ -131,12 +135,13 @@ public final class LocalModel implements AutoCloseable {
         }
     }
 
-    private static TensorSource source(ModelFile file, @Nullable ModelArrival arrival, Kernels kernels) {
+    private static TensorSource source(
+            Environment environment, ModelFile file, @Nullable ModelArrival arrival, Kernels kernels) {
         if (arrival == null) {
             return file;
         }
         if (!kernels.readsWeightsInPlace()) {
-            System.err.println(
+            environment.note(
                     "A device copies all weights when it starts, so the model is fetched first. --device cpu answers while it arrives.");
         }
         return new ArrivingModel(file, arrival, kernels.readsWeightsInPlace());

@@ -15,7 +15,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.codec.draft.SiblingSize;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.files.FoundModel;
-import shoal.verticles.config.DefaultStore;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.store.GgufListing;
 
@@ -29,6 +29,7 @@ final class LocalSibling implements SiblingDrafter {
 
     private static final int MOST_CANDIDATES = 8;
 
+    private final Environment environment;
     private final LocalModel large;
     private final FoundModel file;
     private final ComputeOptions compute;
@@ -38,7 +39,8 @@ final class LocalSibling implements SiblingDrafter {
     private @Nullable Long firstAskedNanos;
     private boolean hasSearched;
 
-    LocalSibling(LocalModel large, FoundModel file, ComputeOptions compute, long positions) {
+    LocalSibling(Environment environment, LocalModel large, FoundModel file, ComputeOptions compute, long positions) {
+        this.environment = environment;
         this.large = large;
         this.file = file;
         this.compute = compute;
@@ -82,7 +84,7 @@ final class LocalSibling implements SiblingDrafter {
 
     /** The files beside the model, and those that were pulled on this machine. */
     private List<Path> candidates() {
-        Path store = DefaultStore.ofProcess().root();
+        Path store = environment.defaultStore().root();
         return Stream.concat(
                         Stream.ofNullable(file.path().toAbsolutePath().getParent()),
                         Stream.of(store, store.resolve("up"), store.resolve("join"))

@@ -16,6 +16,7 @@ import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.model.ModelConfig;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Prints the model's raw logits for the next token. */
@@ -62,11 +63,18 @@ public final class LogitsCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print {\"logits\":[…]}, one for each token id.")
     private boolean json;
 
+    private final Environment environment;
+
+    LogitsCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         int layers = KernelSettings.deviceLayers(deviceLayers);
-        Path model = Models.resolve(modelName);
+        Path model = Models.resolve(modelName, environment);
         try (LocalModel local = LocalModel.open(
+                environment,
                 new FoundModel(model),
                 KernelSettings.providerFor(kernels, device),
                 0,
@@ -84,13 +92,13 @@ public final class LogitsCommand implements Callable<Integer> {
             float[] logits = local.generator()
                     .logits(tokens.stream().mapToInt(Integer::intValue).toArray());
             if (json) {
-                System.out.println(JsonMapper.shared().writeValueAsString(Map.of("logits", logits)));
+                environment.println(JsonMapper.shared().writeValueAsString(Map.of("logits", logits)));
             } else {
                 IntStream.range(0, logits.length)
                         .boxed()
                         .sorted(Comparator.comparingDouble((Integer id) -> -logits[id]))
                         .limit(SHOWN)
-                        .forEach(id -> System.out.printf(Locale.ROOT, "%8d  %.6f%n", id, logits[id]));
+                        .forEach(id -> environment.out().printf(Locale.ROOT, "%8d  %.6f%n", id, logits[id]));
             }
             return CommandLine.ExitCode.OK;
         }

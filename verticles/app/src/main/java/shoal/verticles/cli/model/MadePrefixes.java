@@ -20,14 +20,20 @@ import shoal.codec.base.Hash256;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.config.DefaultStore;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.store.FileHasher;
 
 /** The made prefixes of the default store, as commands see them. */
 final class MadePrefixes {
-    private final Path store = DefaultStore.ofProcess().root();
+    private final Environment environment;
+    private final Path store;
+
+    MadePrefixes(Environment environment) {
+        this.environment = environment;
+        store = environment.defaultStore().root();
+    }
 
     Path store() {
         return store;
@@ -38,11 +44,11 @@ final class MadePrefixes {
     }
 
     PrefixStore shelf() {
-        return new PrefixStore(directory(), null, 0, MadePrefixes::warn);
+        return new PrefixStore(directory(), null, 0, line -> warn(environment, line));
     }
 
-    static void warn(String line) {
-        System.err.println("shoal: " + ErrorLine.printable(line));
+    static void warn(Environment environment, String line) {
+        environment.note("shoal: " + ErrorLine.printable(line));
     }
 
     /** What decides the bits that a model computes here. The model's file is hashed at the first call, unless that was done before. */

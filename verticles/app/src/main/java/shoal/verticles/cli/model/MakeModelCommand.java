@@ -17,6 +17,7 @@ import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.verticles.cli.common.ProgressLine;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 /** A model of random weights, for benches and tests. */
@@ -56,6 +57,12 @@ public final class MakeModelCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print {\"file\":…,\"bytes\":…}, or the list as JSON.")
     private boolean json;
 
+    private final Environment environment;
+
+    MakeModelCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         if (list) {
@@ -69,7 +76,7 @@ public final class MakeModelCommand implements Callable<Integer> {
         }
         Recipe recipe = Recipe.of(name);
         FileType wanted = FileType.of(type);
-        var progress = new ProgressLine("writing " + target);
+        var progress = new ProgressLine(environment, "writing " + target);
         long bytes = RandomModel.write(recipe, wanted, pure, seed, target, progress::bytes);
         progress.end();
         Map<String, Object> result = new LinkedHashMap<>();
@@ -78,7 +85,7 @@ public final class MakeModelCommand implements Callable<Integer> {
         result.put("type", wanted.name());
         result.put("seed", seed);
         result.put("bytes", bytes);
-        System.out.println(
+        environment.println(
                 json
                         ? JsonMapper.shared().writeValueAsString(result)
                         : String.format(Locale.ROOT, "%s  %,d bytes", target, bytes));
@@ -97,20 +104,22 @@ public final class MakeModelCommand implements Callable<Integer> {
                             "vocabulary", recipe.vocabulary(),
                             "experts", recipe.experts()))
                     .toList();
-            System.out.println(JsonMapper.shared().writeValueAsString(Map.of("models", models, "types", types)));
+            environment.println(JsonMapper.shared().writeValueAsString(Map.of("models", models, "types", types)));
             return;
         }
         for (Recipe recipe : Recipe.all()) {
-            System.out.printf(
-                    Locale.ROOT,
-                    "%-19s %-14s %3d layers of %5d, vocabulary %,d%s%n",
-                    recipe.name(),
-                    recipe.family().architecture(),
-                    recipe.layers(),
-                    recipe.hidden(),
-                    recipe.vocabulary(),
-                    recipe.experts() == 0 ? "" : ", " + recipe.experts() + " experts");
+            environment
+                    .out()
+                    .printf(
+                            Locale.ROOT,
+                            "%-19s %-14s %3d layers of %5d, vocabulary %,d%s%n",
+                            recipe.name(),
+                            recipe.family().architecture(),
+                            recipe.layers(),
+                            recipe.hidden(),
+                            recipe.vocabulary(),
+                            recipe.experts() == 0 ? "" : ", " + recipe.experts() + " experts");
         }
-        System.out.println("types: " + String.join(", ", types));
+        environment.println("types: " + String.join(", ", types));
     }
 }

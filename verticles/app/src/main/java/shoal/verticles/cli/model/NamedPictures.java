@@ -7,6 +7,7 @@ import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import shoal.verticles.environment.Environment;
 
 /** Finds the pictures that a message names by their paths. */
 final class NamedPictures {
@@ -23,7 +24,7 @@ final class NamedPictures {
     private NamedPictures() {}
 
     /** The files that exist, each once. A path may have spaces, so the longest one counts. */
-    static List<Path> in(String question) {
+    static List<Path> in(Environment environment, String question) {
         return ENDING.matcher(question)
                 .results()
                 .limit(MAX_NAMES)
@@ -36,7 +37,7 @@ final class NamedPictures {
                         // What follows the scheme of an address would pass for a path, on Windows for one of another
                         // host.
                         .filter(start -> !question.startsWith("//", start))
-                        .mapToObj(start -> ChatImages.find(question.substring(start, ending.end())))
+                        .mapToObj(start -> ChatImages.find(environment, question.substring(start, ending.end())))
                         .flatMap(Optional::stream)
                         .findFirst()
                         .stream())
@@ -49,14 +50,14 @@ final class NamedPictures {
      * The question without a path that stands before its first sentence or behind its last, as a dragged file does. Such a
      * path is no part of what is asked, and leads a small model astray.
      */
-    static String withoutLoosePath(String question) {
+    static String withoutLoosePath(Environment environment, String question) {
         Matcher before = LOOSE_BEFORE.matcher(question);
-        if (before.lookingAt() && ChatImages.find(before.group(1)).isPresent()) {
+        if (before.lookingAt() && ChatImages.find(environment, before.group(1)).isPresent()) {
             return question.substring(before.end());
         }
         Matcher behind =
                 LOOSE_BEHIND.matcher(question).region(Math.max(0, question.length() - MAX_LENGTH), question.length());
-        return behind.find() && ChatImages.find(behind.group(1)).isPresent()
+        return behind.find() && ChatImages.find(environment, behind.group(1)).isPresent()
                 ? question.substring(0, behind.start())
                 : question;
     }

@@ -13,7 +13,8 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.client.Blocking;
-import shoal.verticles.config.Home;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
@@ -24,12 +25,20 @@ final class PeerAsker implements AutoCloseable {
     private final CompletableFuture<QuicEndpoint> endpoint;
 
     /** @param secretFile null for that of SHOAL_SECRET_FILE, or none */
-    PeerAsker(@Nullable Path secretFile) throws IOException {
-        String named = System.getenv().getOrDefault("SHOAL_SECRET_FILE", "").strip();
-        Path file = secretFile != null || named.isEmpty() ? secretFile : Home.path(named);
+    PeerAsker(Environment environment, @Nullable Path secretFile) throws IOException {
+        String named = Variable.SHOAL_SECRET_FILE.in(environment.variables()).strip();
+        Path file = secretFile != null || named.isEmpty() ? secretFile : environment.path(named);
         ClusterSecret secret = file == null ? null : ClusterSecret.read(file);
         var settings = new QuicEndpoint.Settings(
-                null, List.of(), Role.CLIENT, "", secret, "shoal " + Version.number(), QuicEndpoint.PROTOCOL);
+                null,
+                List.of(),
+                Role.CLIENT,
+                "",
+                secret,
+                "shoal " + Version.number(),
+                QuicEndpoint.PROTOCOL,
+                null,
+                environment.localSecret());
         endpoint = CompletableFuture.supplyAsync(
                 () -> {
                     Vertx vertx = LibraryLoading.toItsEnd(() -> Vertx.vertx(

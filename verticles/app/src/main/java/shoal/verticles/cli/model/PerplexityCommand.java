@@ -24,6 +24,7 @@ import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Measures a model's perplexity on a text. */
@@ -69,6 +70,12 @@ public final class PerplexityCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
+    private final Environment environment;
+
+    PerplexityCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         if (Files.size(text) > MAX_TEXT_BYTES) {
@@ -82,7 +89,7 @@ public final class PerplexityCommand implements Callable<Integer> {
         var settings = new KernelSettings(
                 kernels == null || kernels.equals("auto") ? null : kernels,
                 threads == 0 ? KernelSettings.defaults().threads() : threads);
-        Path model = Models.resolve(modelName);
+        Path model = Models.resolve(modelName, environment);
         try (ModelFile file = ModelFile.open(model);
                 Kernels opened = settings.provider() == null
                         ? KernelChoice.of(settings).provider().open(settings)
@@ -96,7 +103,7 @@ public final class PerplexityCommand implements Callable<Integer> {
                     context,
                     chunks == null ? Integer.MAX_VALUE : chunks,
                     this::show);
-            System.out.println(
+            environment.println(
                     json
                             ? JsonMapper.shared().writeValueAsString(described(found))
                             : String.format(
@@ -114,8 +121,8 @@ public final class PerplexityCommand implements Callable<Integer> {
 
     private void show(Perplexity.Estimate estimate) {
         if (!json) {
-            System.out.printf(Locale.ROOT, "[%d]%.4f,", estimate.chunks(), estimate.value());
-            System.out.flush();
+            environment.out().printf(Locale.ROOT, "[%d]%.4f,", estimate.chunks(), estimate.value());
+            environment.out().flush();
         }
     }
 

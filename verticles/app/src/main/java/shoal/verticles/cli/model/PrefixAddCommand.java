@@ -33,8 +33,8 @@ import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.client.Blocking;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Links;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.store.FileWriter;
 
@@ -72,11 +72,17 @@ final class PrefixAddCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private LinkOptions linkOptions;
 
+    private final Environment environment;
+
+    PrefixAddCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         Bounds.requireRange("--check-pages", checkPages, 1, PageHashes.MAX_PAGES);
-        var found = new FoundModel(Models.resolve(model));
-        var made = new MadePrefixes();
+        var found = new FoundModel(Models.resolve(model, environment));
+        var made = new MadePrefixes(environment);
         Path passing = CommandPeer.passingDirectory(Files.createDirectories(made.directory()), ".add");
         try {
             Path file = bring(from == null ? prefix.strip() : linkAt(Endpoint.parse(from.strip())), passing);
@@ -90,13 +96,15 @@ final class PrefixAddCommand implements Callable<Integer> {
                         made.shelf().placeOfMade(header),
                         StandardCopyOption.ATOMIC_MOVE,
                         StandardCopyOption.REPLACE_EXISTING);
-                System.out.printf(
-                        Locale.ROOT,
-                        "%s: %,d tokens; %,d of %,d pages were computed again and agree%n",
-                        header.name(),
-                        header.positions(),
-                        checked,
-                        header.pages().hashes().size());
+                environment
+                        .out()
+                        .printf(
+                                Locale.ROOT,
+                                "%s: %,d tokens; %,d of %,d pages were computed again and agree%n",
+                                header.name(),
+                                header.positions(),
+                                checked,
+                                header.pages().hashes().size());
             }
         } catch (DamagedPrefixException damaged) {
             throw new IOException(
@@ -113,7 +121,7 @@ final class PrefixAddCommand implements Callable<Integer> {
     }
 
     private String linkAt(Endpoint peer) throws IOException {
-        try (var asker = new PeerAsker(null)) {
+        try (var asker = new PeerAsker(environment, null)) {
             Frame answer = Blocking.await(asker.connect(peer)
                     .compose(seeder -> seeder.ask(StreamKind.PIECES, new Frame.ListFiles(), TIMEOUT)));
             return (answer instanceof Frame.FileList list ? list.files() : List.<Frame.FileEntry>of())
@@ -129,7 +137,9 @@ final class PrefixAddCommand implements Callable<Integer> {
 
     /** Checks a private copy of the file, which no other process can change. */
     private Path bring(String source, Path passing) throws IOException {
-        Path file = Links.isMeant(source) ? Models.fetchFile(source, linkOptions, passing) : Home.path(source);
+        Path file = Links.isMeant(source)
+                ? Models.fetchFile(environment, source, linkOptions, passing)
+                : environment.path(source);
         if (!Files.isRegularFile(file)) {
             throw new IOException(
                     source + " is no file. Name a prefix file or its link, or give a name with --from HOST:PORT.");

@@ -22,6 +22,7 @@ import picocli.CommandLine.Spec;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.DefaultStore;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.prefix.PrefixStore;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -62,8 +63,14 @@ public final class PrefixCommand implements Runnable {
         @Option(names = "--store", paramLabel = "DIR", description = "Where to look; else " + DefaultStore.HELP)
         private @Nullable Path named;
 
+        private final Environment environment;
+
+        Stores(Environment environment) {
+            this.environment = environment;
+        }
+
         List<PrefixStore.Entry> entries() throws IOException {
-            Path store = named == null ? new MadePrefixes().store() : named;
+            Path store = named == null ? new MadePrefixes(environment).store() : named;
             if (!Files.isDirectory(store)) {
                 if (named != null) {
                     throw new IOException(store + " is no directory. Name a store with --store.");
@@ -71,12 +78,13 @@ public final class PrefixCommand implements Runnable {
                 return List.of();
             }
             Path made = store.resolve(PrefixStore.MADE_DIRECTORY);
-            var entries = new ArrayList<>(new PrefixStore(made, null, 0, MadePrefixes::warn).entries());
+            var entries = new ArrayList<>(
+                    new PrefixStore(made, null, 0, line -> MadePrefixes.warn(environment, line)).entries());
             try (Stream<Path> below = Files.walk(store.toRealPath(), DEPTH)) {
                 for (Path kept : below.filter(path -> path.endsWith(PrefixStore.KEPT_DIRECTORY))
                         .sorted()
                         .toList()) {
-                    new PrefixStore(made, kept, 0, MadePrefixes::warn)
+                    new PrefixStore(made, kept, 0, line -> MadePrefixes.warn(environment, line))
                             .entries().stream().filter(entry -> !entry.isMade()).forEach(entries::add);
                 }
             }
@@ -98,41 +106,52 @@ public final class PrefixCommand implements Runnable {
         @Option(names = "--json", description = "Print one JSON line for each file.")
         private boolean json;
 
+        private final Environment environment;
+
+        Ls(Environment environment) {
+            this.environment = environment;
+        }
+
         @Override
         public Integer call() throws IOException {
             List<PrefixStore.Entry> entries = stores.entries();
             if (!json) {
-                System.out.print(
-                        entries.isEmpty()
-                                ? "There are no prefixes. shoal prefix make writes one." + System.lineSeparator()
-                                : String.format(
-                                        Locale.ROOT,
-                                        ROW,
-                                        "name",
-                                        "how",
-                                        "tokens",
-                                        "layers",
-                                        "model",
-                                        "cache",
-                                        "bytes"));
+                environment
+                        .out()
+                        .print(
+                                entries.isEmpty()
+                                        ? "There are no prefixes. shoal prefix make writes one."
+                                                + System.lineSeparator()
+                                        : String.format(
+                                                Locale.ROOT,
+                                                ROW,
+                                                "name",
+                                                "how",
+                                                "tokens",
+                                                "layers",
+                                                "model",
+                                                "cache",
+                                                "bytes"));
             }
             for (PrefixStore.Entry entry : entries) {
                 PrefixHeader header = entry.header();
                 if (json) {
                     Map<String, Object> fields = fields(entry.path(), header, entry.size());
                     fields.put("made", entry.isMade());
-                    System.out.println(JsonMapper.shared().writeValueAsString(fields));
+                    environment.println(JsonMapper.shared().writeValueAsString(fields));
                 } else {
-                    System.out.printf(
-                            Locale.ROOT,
-                            ROW,
-                            header.name(),
-                            entry.isMade() ? "made" : "kept",
-                            String.format(Locale.ROOT, "%,d", header.positions()),
-                            header.layers(),
-                            header.kind().model().toShortHex(),
-                            ErrorLine.printable(header.kind().cache()),
-                            String.format(Locale.ROOT, "%,d", entry.size()));
+                    environment
+                            .out()
+                            .printf(
+                                    Locale.ROOT,
+                                    ROW,
+                                    header.name(),
+                                    entry.isMade() ? "made" : "kept",
+                                    String.format(Locale.ROOT, "%,d", header.positions()),
+                                    header.layers(),
+                                    header.kind().model().toShortHex(),
+                                    ErrorLine.printable(header.kind().cache()),
+                                    String.format(Locale.ROOT, "%,d", entry.size()));
                 }
             }
             return CommandLine.ExitCode.OK;
@@ -152,6 +171,12 @@ public final class PrefixCommand implements Runnable {
         @Mixin
         @SuppressWarnings("NullAway.Init")
         private Stores stores;
+
+        private final Environment environment;
+
+        Rm(Environment environment) {
+            this.environment = environment;
+        }
 
         @Override
         public Integer call() throws IOException {
@@ -181,8 +206,13 @@ public final class PrefixCommand implements Runnable {
             }
             for (PrefixStore.Entry entry : going) {
                 Files.deleteIfExists(entry.path());
-                System.out.printf(
-                        Locale.ROOT, "%s: %,d bytes freed%n", entry.header().name(), entry.size());
+                environment
+                        .out()
+                        .printf(
+                                Locale.ROOT,
+                                "%s: %,d bytes freed%n",
+                                entry.header().name(),
+                                entry.size());
             }
             return CommandLine.ExitCode.OK;
         }

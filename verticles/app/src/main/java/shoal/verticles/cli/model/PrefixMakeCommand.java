@@ -34,6 +34,7 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
@@ -93,6 +94,12 @@ final class PrefixMakeCommand implements Callable<Integer> {
 
     private int[] ids = {};
 
+    private final Environment environment;
+
+    PrefixMakeCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         if (tools != null && beginning.textFile != null) {
@@ -103,8 +110,8 @@ final class PrefixMakeCommand implements Callable<Integer> {
                 : TextFile.read(Objects.requireNonNull(
                         beginning.systemFile != null ? beginning.systemFile : beginning.textFile));
         List<?> offered = tools == null ? null : readTools(tools);
-        var found = new FoundModel(Models.resolve(model));
-        var made = new MadePrefixes();
+        var found = new FoundModel(Models.resolve(model, environment));
+        var made = new MadePrefixes(environment);
         try (LocalModel local =
                         computeOptions.open(found, (header, tokenizer) -> tokenize(text, offered, header, tokenizer));
                 SequenceMemory memory = local.generator().onlyStage().openSequence()) {
@@ -166,12 +173,12 @@ final class PrefixMakeCommand implements Callable<Integer> {
     }
 
     private void read(Stage stage, SequenceMemory memory) {
-        boolean shows = !json && ChatInput.isTyped();
+        boolean shows = !json && ChatInput.isTyped(environment);
         for (int end : new int[] {ids.length - EARLIER_SNAPSHOT, ids.length}) {
             PrefixStates.read(stage, memory, ids, end, done -> {
                 if (shows) {
                     Terminal.control(
-                            System.err,
+                            environment.err(),
                             String.format(
                                     Locale.ROOT,
                                     "\r%,d of %,d tokens%s",
@@ -189,18 +196,20 @@ final class PrefixMakeCommand implements Callable<Integer> {
         if (json) {
             Map<String, Object> fields = PrefixCommand.fields(file, header, torrent.length());
             fields.put("link", torrent.magnetLink().toString());
-            System.out.println(JsonMapper.shared().writeValueAsString(fields));
+            environment.println(JsonMapper.shared().writeValueAsString(fields));
             return;
         }
-        System.out.printf(
-                Locale.ROOT,
-                "%s: %,d tokens, %,d bytes%nfile  %s%nlink  %s%n"
-                        + "The file reveals the text. To publish it, type: shoal seed FILE%n"
-                        + "Others then type: shoal prefix add MODEL LINK%n",
-                header.name(),
-                header.positions(),
-                torrent.length(),
-                file,
-                torrent.magnetLink());
+        environment
+                .out()
+                .printf(
+                        Locale.ROOT,
+                        "%s: %,d tokens, %,d bytes%nfile  %s%nlink  %s%n"
+                                + "The file reveals the text. To publish it, type: shoal seed FILE%n"
+                                + "Others then type: shoal prefix add MODEL LINK%n",
+                        header.name(),
+                        header.positions(),
+                        torrent.length(),
+                        file,
+                        torrent.magnetLink());
     }
 }

@@ -17,6 +17,7 @@ import shoal.codec.prefix.StateKind;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.config.DefaultStore;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.prefix.RemotePrefill;
 import shoal.verticles.prefix.ShelvedPrompts;
@@ -46,6 +47,12 @@ final class PrefixOptions {
     private int cachedTokens;
     private int remoteTokens;
 
+    private final Environment environment;
+
+    PrefixOptions(Environment environment) {
+        this.environment = environment;
+    }
+
     /** Owns the connection, if there is one. */
     interface Attached extends AutoCloseable {
         @Override
@@ -59,7 +66,7 @@ final class PrefixOptions {
     /** Refuses what is wrong before a model is loaded. */
     void check() throws IOException {
         if (prefillAt != null) {
-            target(prefillAt, new MadePrefixes().store());
+            target(prefillAt, new MadePrefixes(environment).store());
         } else if (prefillType != null) {
             throw new IllegalArgumentException("--prefill-type goes with --prefill-at");
         }
@@ -92,30 +99,31 @@ final class PrefixOptions {
     Attached attach(LocalModel model, FoundModel found, @Nullable Path secretFile) throws IOException {
         if (found.arrival() != null) {
             if (prefillAt != null) {
-                MadePrefixes.warn("--prefill-at is not used while the model arrives.");
+                MadePrefixes.warn(environment, "--prefill-at is not used while the model arrives.");
             }
             return () -> {};
         }
-        var made = new MadePrefixes();
+        var made = new MadePrefixes(environment);
         Stage stage = model.generator().onlyStage();
         Supplier<StateKind> kind = made.kind(model, found.path());
-        PromptSource shelf =
-                noPrefixes ? (_, _, _) -> null : new ShelvedPrompts(made.shelf(), stage, kind, MadePrefixes::warn);
+        PromptSource shelf = noPrefixes
+                ? (_, _, _) -> null
+                : new ShelvedPrompts(made.shelf(), stage, kind, line -> MadePrefixes.warn(environment, line));
         if (prefillAt == null) {
             model.generator().takePromptsFrom(inTurn(shelf, (_, _, _) -> null));
             return () -> {};
         }
         Target target = target(prefillAt, made.store());
-        System.err.println(
+        environment.note(
                 "Long prompts may be sent to " + target.address()
                         + " or a machine of its swarm. That machine can read them, and could falsify what the model makes of them.");
-        var asker = new PeerAsker(secretFile != null ? secretFile : target.secretFile());
+        var asker = new PeerAsker(environment, secretFile != null ? secretFile : target.secretFile());
         CacheType sent = prefillType == null ? MadePrefixes.cacheType(model) : CacheType.of(prefillType.strip());
         model.generator()
                 .takePromptsFrom(inTurn(
                         shelf, new RemotePrefill(() -> asker.connect(target.address()), stage, kind, sent, outcome -> {
                             remoteTokens = outcome.tokens();
-                            System.err.println(ErrorLine.printable(outcome.words()));
+                            environment.note(ErrorLine.printable(outcome.words()));
                         })));
         return asker::close;
     }

@@ -12,6 +12,7 @@ import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelResolver;
 
 /** Which projector goes with a model. */
@@ -22,6 +23,12 @@ public final class ProjectorOptions {
             description = "The model's projector for pictures, named as a model is; none for no pictures."
                     + " Default: the one beside the model.")
     private @Nullable String named;
+
+    private final Environment environment;
+
+    ProjectorOptions(Environment environment) {
+        this.environment = environment;
+    }
 
     public boolean isNamed() {
         return named != null && !named.equals(ProjectorNames.NONE);
@@ -39,11 +46,12 @@ public final class ProjectorOptions {
             input = PictureInput.of(file.header());
         }
         if (named != null) {
-            return isNamed() ? checked(Models.resolve(named), input) : null;
+            return isNamed() ? checked(Models.resolve(named, environment), input) : null;
         }
         String refusal = null;
-        for (Path candidate :
-                input.kind() == null ? ModelResolver.projectorsBeside(model) : candidates(modelName, model)) {
+        for (Path candidate : input.kind() == null
+                ? ModelResolver.projectorsBeside(model)
+                : candidates(environment, modelName, model)) {
             try {
                 return checked(candidate, input);
             } catch (IOException | MalformedException unfit) {
@@ -51,23 +59,23 @@ public final class ProjectorOptions {
             }
         }
         if (refusal != null) {
-            passOver(refusal);
+            passOver(environment, refusal);
         }
         return null;
     }
 
     /** A cached model still answers text while the hub is away. */
-    private static List<Path> candidates(String modelName, Path model) {
+    private static List<Path> candidates(Environment environment, String modelName, Path model) {
         try {
-            return Models.projectors(modelName, model);
+            return Models.projectors(environment, modelName, model);
         } catch (IOException unavailable) {
-            passOver(String.valueOf(unavailable.getMessage()));
+            passOver(environment, String.valueOf(unavailable.getMessage()));
             return List.of();
         }
     }
 
-    private static void passOver(String why) {
-        System.err.println(ErrorLine.printable("a projector is passed over: " + why));
+    private static void passOver(Environment environment, String why) {
+        environment.note(ErrorLine.printable("a projector is passed over: " + why));
     }
 
     private static Path checked(Path path, PictureInput input) throws IOException {

@@ -17,6 +17,7 @@ import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ProgressLine;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Quantizes a model. */
@@ -59,6 +60,12 @@ public final class QuantizeCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
+    private final Environment environment;
+
+    QuantizeCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         if (threads < 0 || threads > KernelSettings.MAX_THREADS) {
@@ -66,8 +73,8 @@ public final class QuantizeCommand implements Callable<Integer> {
         }
         int count = threads == 0 ? KernelSettings.defaults().threads() : threads;
         var request = new ModelQuantizer.Request(FileType.of(type, ModelQuantizer.TYPES), pure, requantise, count);
-        Path in = Models.resolve(modelName);
-        var progress = new ProgressLine("writing " + out);
+        Path in = Models.resolve(modelName, environment);
+        var progress = new ProgressLine(environment, "writing " + out);
         ModelQuantizer.Result result;
         try {
             result = ModelQuantizer.quantise(in, out, request, progress::bytes);
@@ -80,7 +87,7 @@ public final class QuantizeCommand implements Callable<Integer> {
         told.put("bytes_before", result.bytesBefore());
         told.put("bytes", result.bytesAfter());
         told.put("tensor_types", result.types());
-        System.out.println(
+        environment.println(
                 json
                         ? JsonMapper.shared().writeValueAsString(told)
                         : String.format(

@@ -19,6 +19,7 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -44,25 +45,37 @@ public final class RunCommand implements Callable<Integer> {
     private @Nullable Integer tokens;
 
     @Mixin
-    private final ChatSettings settings = new ChatSettings();
+    private final ChatSettings settings;
 
     @Mixin
-    private final SwarmStoreOption store = new SwarmStoreOption();
+    private final SwarmStoreOption store;
 
-    private final PrintStream out = Terminal.forModelText();
+    private final PrintStream out;
+
+    private final Environment environment;
+
+    RunCommand(Environment environment) {
+        this.environment = environment;
+        settings = new ChatSettings(environment);
+        store = new SwarmStoreOption(environment);
+        out = Terminal.forModelText(environment);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
         settings.readOptions();
-        boolean isPiped = !Terminal.isInputTyped();
+        boolean isPiped = !Terminal.isInputTyped(environment);
         String piped = isPiped ? piped() : "";
         String typed = String.join(" ", words);
         String prompt = Stream.of(piped, typed).filter(part -> !part.isBlank()).collect(Collectors.joining("\n\n"));
-        SwarmModels swarm = SwarmModels.starting(store);
+        SwarmModels swarm = SwarmModels.starting(environment, store);
         String name = swarm.obtain(model, store);
         ObjectNode fields = SwarmModels.about(name).put("keep_alive", settings.keepAlive);
         var conversation = new SwarmConversation(
-                swarm.page(), OllamaDefaults.addTo(fields.deepCopy()).put("max_tokens", tokens), settings);
+                environment,
+                swarm.page(),
+                OllamaDefaults.addTo(fields.deepCopy()).put("max_tokens", tokens),
+                settings);
         if (conversation.can("embedding")) {
             return embed(swarm, fields, prompt);
         }
@@ -72,13 +85,13 @@ public final class RunCommand implements Callable<Integer> {
             conversation.ask(prompt, piped.contains("\n") ? typed : prompt);
             return conversation.hasFailed() ? ExitCodes.FAILURE : CommandLine.ExitCode.OK;
         }
-        try (var _ = new LoadNotice(swarm.page(), name)) {
+        try (var _ = new LoadNotice(environment, swarm.page(), name)) {
             swarm.call(
                     "/api/generate",
                     SwarmModels.about(name).put("keep_alive", isPiped || !words.isEmpty() ? settings.keepAlive : null));
         }
         if (!isPiped && words.isEmpty()) {
-            new ChatLoop(conversation).converse(_ -> {});
+            new ChatLoop(environment, conversation).converse(_ -> {});
         }
         return CommandLine.ExitCode.OK;
     }
@@ -93,8 +106,8 @@ public final class RunCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private static String piped() throws IOException {
-        byte[] bytes = System.in.readNBytes(MAX_PIPED_BYTES + 1);
+    private String piped() throws IOException {
+        byte[] bytes = environment.in().readNBytes(MAX_PIPED_BYTES + 1);
         if (bytes.length > MAX_PIPED_BYTES) {
             throw new IOException("standard input has more than " + (MAX_PIPED_BYTES >> 20)
                     + " MiB, which no model's context holds. Send a part of it.");

@@ -27,10 +27,10 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SamplingValues.Setting;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -205,9 +205,15 @@ public final class SamplingOptions {
                 description = "Generate JSON that is valid under a schema: the schema itself, or @FILE.")
         private @Nullable String jsonSchema;
 
+        private final Environment environment;
+
+        Constraint(Environment environment) {
+            this.environment = environment;
+        }
+
         String gbnf() throws IOException {
             if (jsonSchema != null) {
-                return SamplingOptions.gbnf(schema(jsonSchema));
+                return SamplingOptions.gbnf(environment, schema(environment, jsonSchema));
             }
             String gbnf = grammarFile == null
                     ? Objects.requireNonNull(grammar)
@@ -220,8 +226,8 @@ public final class SamplingOptions {
     }
 
     /** @param given the schema's text, or @FILE */
-    static JsonNode schema(String given) throws IOException {
-        String text = given.startsWith("@") ? TextFile.read(Home.path(given.substring(1))) : given;
+    static JsonNode schema(Environment environment, String given) throws IOException {
+        String text = given.startsWith("@") ? TextFile.read(environment.path(given.substring(1))) : given;
         if (text.isBlank()) {
             throw new MalformedException("the JSON schema is empty; {} allows any JSON");
         }
@@ -235,11 +241,11 @@ public final class SamplingOptions {
     }
 
     /** Names unknown keys on standard error. */
-    static String gbnf(JsonNode schema) {
+    static String gbnf(Environment environment, JsonNode schema) {
         var unknown = new TreeSet<String>();
         String gbnf = JsonSchemaGrammar.gbnf(JsonMapper.shared().treeToValue(schema, Object.class), unknown::add);
         if (!unknown.isEmpty()) {
-            System.err.println(ErrorLine.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
+            environment.note(ErrorLine.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
                     + String.join("', '", unknown) + "'. Check their spelling."));
         }
         return gbnf;

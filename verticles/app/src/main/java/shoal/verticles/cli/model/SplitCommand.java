@@ -14,6 +14,7 @@ import picocli.CommandLine.Parameters;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ModelSplitter;
 
 /** Splits a model file into shards. */
@@ -53,23 +54,31 @@ public final class SplitCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private ProjectorOptions projectorOptions;
 
+    private final Environment environment;
+
+    SplitCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
-        Path model = Models.resolve(modelName);
+        Path model = Models.resolve(modelName, environment);
         Path projector = projectorOptions.find(modelName, model);
         ModelManifest manifest = new ModelSplitter().split(model, shards, directory, prefix);
         for (ModelManifest.Shard shard : manifest.shards()) {
-            System.out.printf(
-                    Locale.ROOT,
-                    "%s  layers %s  %,d bytes  %s%n",
-                    directory.resolve(shard.name()),
-                    shard.layers(),
-                    shard.size(),
-                    shard.infoHash());
+            environment
+                    .out()
+                    .printf(
+                            Locale.ROOT,
+                            "%s  layers %s  %,d bytes  %s%n",
+                            directory.resolve(shard.name()),
+                            shard.layers(),
+                            shard.size(),
+                            shard.infoHash());
         }
-        System.out.println(directory.resolve(prefix + "vocabulary.gguf"));
+        environment.println(directory.resolve(prefix + "vocabulary.gguf"));
         if (projector != null) {
-            System.out.println(copy(projector, ProjectorNames.forModel(manifest.modelName())));
+            environment.println(copy(projector, ProjectorNames.forModel(manifest.modelName())));
         }
         return CommandLine.ExitCode.OK;
     }

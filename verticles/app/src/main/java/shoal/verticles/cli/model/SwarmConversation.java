@@ -17,6 +17,7 @@ import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.image.ImageFile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -26,6 +27,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class SwarmConversation extends Conversation {
     private static final Pattern CONTEXT_LINE = Pattern.compile("(?m)^num_ctx ([1-9]\\d{0,8})$");
 
+    private final Environment environment;
     private final SwarmPage page;
     private final ObjectNode fields;
     private final List<Object> waitingImages = new ArrayList<>();
@@ -33,8 +35,9 @@ final class SwarmConversation extends Conversation {
     private String toldContext = "";
 
     /** @param fields of each request, unless the settings have others */
-    SwarmConversation(SwarmPage page, ObjectNode fields, ChatSettings settings) {
-        super(settings);
+    SwarmConversation(Environment environment, SwarmPage page, ObjectNode fields, ChatSettings settings) {
+        this.environment = environment;
+        super(environment, settings);
         this.page = page;
         this.fields = fields;
     }
@@ -46,7 +49,7 @@ final class SwarmConversation extends Conversation {
 
     @Override
     SwarmModels swarm() {
-        return new SwarmModels(page);
+        return new SwarmModels(environment, page);
     }
 
     @Override
@@ -88,7 +91,7 @@ final class SwarmConversation extends Conversation {
                 "image_url",
                 "image_url",
                 Map.of("url", "data:image/*;base64," + Base64.getEncoder().encodeToString(bytes))));
-        System.err.println("(" + ErrorLine.printable(String.valueOf(path.getFileName())) + ", " + image.width() + " × "
+        environment.note("(" + ErrorLine.printable(String.valueOf(path.getFileName())) + ", " + image.width() + " × "
                 + image.height() + " pixels, is shown to the model)");
     }
 
@@ -162,10 +165,10 @@ final class SwarmConversation extends Conversation {
 
     @Override
     boolean reply() throws IOException {
-        var reply = new ChatReply(settings);
+        var reply = new ChatReply(environment, settings);
         var told = new LinkedHashMap<String, Object>();
         listen(Thread.currentThread());
-        try (var notice = new LoadNotice(page, fields.path("model").asString())) {
+        try (var notice = new LoadNotice(environment, page, fields.path("model").asString())) {
             page.stream(
                     "/v1/chat/completions",
                     request(),
@@ -191,9 +194,11 @@ final class SwarmConversation extends Conversation {
         messages.add(reply.message());
         reply.end(told);
         if (!settings.json && "cancelled".equals(told.get("stopped"))) {
-            tell("(stopped)");
+            tell(environment, "(stopped)");
         } else if (!settings.json && "length".equals(told.get("stopped"))) {
-            tell("(ended at " + told.get("tokens") + " tokens, by --tokens, num_predict or the context's length)");
+            tell(
+                    environment,
+                    "(ended at " + told.get("tokens") + " tokens, by --tokens, num_predict or the context's length)");
         }
         return "cancelled".equals(told.get("stopped")) && reply.message().equals(ChatPrompt.message("assistant", ""));
     }
@@ -203,7 +208,7 @@ final class SwarmConversation extends Conversation {
             String message = warning.path("message").asString("");
             if (warning.path("code").asString("").equals("short_context") && !message.equals(toldContext)) {
                 toldContext = message;
-                tell("(" + ErrorLine.printable(message) + ")");
+                tell(environment, "(" + ErrorLine.printable(message) + ")");
             } else if (warning.path("code").asString("").equals("truncated")) {
                 tellForgetting();
             }

@@ -15,6 +15,7 @@ import picocli.CommandLine.ParseResult;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.node.ObjectNode;
 
 /** What {@code chat} and {@code generate} share when a running swarm answers by HTTP. */
@@ -30,7 +31,11 @@ final class SwarmRequest {
     private @Nullable Path keyFile;
 
     @Mixin
-    private final SwarmStoreOption store = new SwarmStoreOption();
+    private final SwarmStoreOption store;
+
+    SwarmRequest(Environment environment) {
+        store = new SwarmStoreOption(environment);
+    }
 
     /**
      * @param at null or empty for this machine

@@ -13,6 +13,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Turns text into token ids. */
@@ -36,12 +37,18 @@ public final class TokenizeCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private String text;
 
+    private final Environment environment;
+
+    TokenizeCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
-        Path model = Models.resolve(modelName);
+        Path model = Models.resolve(modelName, environment);
         try (ModelFile file = ModelFile.open(model)) {
             var tokens = LocalModel.boxed(Tokenizers.of(file.header()).encode(text, !noSpecial, !noSpecial));
-            System.out.println(
+            environment.println(
                     json
                             ? JsonMapper.shared().writeValueAsString(Map.of("tokens", tokens))
                             : tokens.stream().map(String::valueOf).collect(Collectors.joining(" ")));

@@ -6,8 +6,9 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.order.Order;
 
 /** Appoints and dismisses the machines that can stand in for the owner. */
@@ -35,16 +36,23 @@ public final class AdminCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    AdminCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         String name = store.find()
                 .give(action == Action.ADD ? new Order.Appoint(member) : new Order.Dismiss(member))
                 .name();
-        System.out.println(TerminalSize.now()
-                .wrap(name
+        Terminal.printWrapped(
+                environment,
+                name
                         + (action == Action.ADD
                                 ? " is an administrator. It can invite, change the swarm's settings, and remove any machine, the owner's too."
-                                : " is no administrator any more, and stays a member.")));
+                                : " is no administrator any more, and stays a member."));
         return CommandLine.ExitCode.OK;
     }
 }

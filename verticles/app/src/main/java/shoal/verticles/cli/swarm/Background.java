@@ -16,10 +16,10 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.gpu.GgmlProvider;
 import shoal.verticles.cli.common.StatusLine;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.config.Home;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.machine.SettingNames;
 import shoal.verticles.machine.Variables;
@@ -42,10 +42,12 @@ final class Background {
     private static final Duration POLL = Duration.ofMillis(100);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
 
+    private final Environment environment;
     private final MachineStore machine;
     private final LogReader log;
 
-    Background(MachineStore machine) throws IOException {
+    Background(Environment environment, MachineStore machine) throws IOException {
+        this.environment = environment;
         this.machine = machine;
         log = new LogReader(machine.path());
         log.next();
@@ -53,7 +55,7 @@ final class Background {
 
     /** @param options of {@code up} or {@code join} that the store does not remember */
     List<String> command(List<String> options) throws IOException {
-        var words = new ArrayList<>(OwnProgram.command());
+        var words = new ArrayList<>(OwnProgram.command(environment));
         words.addAll(List.of(
                 machine.command(),
                 UNATTENDED,
@@ -64,13 +66,13 @@ final class Background {
     }
 
     /** A machine without a terminal notes how it was started, for {@link #restart}. @param words as {@link #command} has them after the program */
-    static void noteStart(Path store, List<String> words) {
+    static void noteStart(Environment environment, Path store, List<String> words) {
         ObjectNode note = JsonMapper.shared()
                 .createObjectNode()
                 .put("pid", ProcessHandle.current().pid());
         words.stream().skip(WORDS_BEFORE_OPTIONS).forEach(note.putArray("options")::add);
-        Variables.ofProcess().names().forEach(note.putArray("variables")::add);
-        note.put("directory", Path.of("").toAbsolutePath().toString());
+        new Variables(environment.variables()).names().forEach(note.putArray("variables")::add);
+        note.put("directory", environment.workingDirectory().toAbsolutePath().toString());
         try {
             AtomicFile.write(store.resolve(START_NOTE), note.toString(), AtomicFile.Option.OWNER_ONLY);
         } catch (IOException full) {
@@ -102,14 +104,15 @@ final class Background {
                                 + machine.command() + " --background"));
         boolean isService = isService(options);
         var lost = new TreeSet<>(variables());
-        lost.removeAll(Variables.ofProcess().names());
+        lost.removeAll(new Variables(environment.variables()).names());
         if (!isService && !lost.isEmpty()) {
-            System.out.println(TerminalSize.now()
-                    .wrap("The last start had " + String.join(", ", lost)
-                            + ", which this shell lacks, and so does the new start."));
+            Terminal.printWrapped(
+                    environment,
+                    "The last start had " + String.join(", ", lost)
+                            + ", which this shell lacks, and so does the new start.");
         }
         var directory = new File(startNote().path("directory").asString("")); // An option may have a relative path.
-        DownCommand.end(machine);
+        DownCommand.end(environment, machine);
         log.next();
         return start(options, isService, directory.isDirectory() ? directory : null);
     }
@@ -145,7 +148,8 @@ final class Background {
     }
 
     private boolean isService(List<String> options) throws IOException {
-        return Home.ofUser().directory() != null && UserService.ofSystem().isInstalledFor(machine.path(), options);
+        return environment.home().directory() != null
+                && UserService.ofSystem(environment).isInstalledFor(machine.path(), options);
     }
 
     /** Starts the machine's service if it has one and there are no options, and else a process. Returns whether it runs. */
@@ -155,12 +159,15 @@ final class Background {
 
     private boolean start(List<String> options, boolean asService, @Nullable File directory)
             throws IOException, InterruptedException {
-        System.out.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
+        environment.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
         if (asService) {
-            UserService.ofSystem().start();
+            UserService.ofSystem(environment).start();
             return awaitStart(() -> true);
         }
-        var builder = new ProcessBuilder(command(options)).directory(directory);
+        ProcessBuilder builder = environment.child(command(options));
+        if (directory != null) {
+            builder.directory(directory);
+        }
         builder.environment().put(Restarts.BY_COMMAND, "true");
         Process process = builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(
@@ -174,7 +181,7 @@ final class Background {
     boolean awaitStart(BooleanSupplier mayRun) throws IOException, InterruptedException {
         var started = new CountDownLatch(1);
         Thread asking = Thread.ofPlatform().daemon().name("start").start(() -> ask(started));
-        var out = new StatusLine();
+        var out = new StatusLine(environment);
         out.show("starting");
         try {
             for (long until = System.nanoTime() + START_TIMEOUT.toNanos(); System.nanoTime() - until < 0; ) {
@@ -184,7 +191,7 @@ final class Background {
                         log.next().stream().map(MachineLog::withoutTime).toList()) {
                     if (line.startsWith("shoal: ")) {
                         out.show("");
-                        System.err.println(line);
+                        environment.note(line);
                         return false;
                     }
                     out.println(line);

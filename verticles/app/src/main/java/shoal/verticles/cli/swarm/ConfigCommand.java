@@ -20,14 +20,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.member.Administration;
 import shoal.verticles.cli.common.Columns;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Amounts;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingNames;
@@ -83,8 +83,14 @@ public final class ConfigCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
-    private final ProfileReader defaults = MachineSettings.defaults();
+    private final Environment environment;
+    private final ProfileReader defaults;
     private @Nullable MachineStore machine;
+
+    ConfigCommand(Environment environment) {
+        this.environment = environment;
+        defaults = MachineSettings.defaults(environment);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
@@ -111,7 +117,7 @@ public final class ConfigCommand implements Callable<Integer> {
             }
             case GET -> {
                 JsonNode value = value(saved, key(given.getFirst()));
-                System.out.println(value.isString() && !json ? value.asString() : value.toString());
+                environment.println(value.isString() && !json ? value.asString() : value.toString());
             }
             case SET -> {
                 return set(saved, key(given.getFirst()), given.getLast());
@@ -162,15 +168,15 @@ public final class ConfigCommand implements Callable<Integer> {
                 : own(saved).value(key);
     }
 
-    private static ProfileReader own(SavedSettings saved) {
-        ProfileReader reader =
-                MachineSettings.defaults().storeDirectory(saved.file().resolveSibling("."));
-        Variables.ofProcess().applyAround(saved, reader);
+    private ProfileReader own(SavedSettings saved) {
+        ProfileReader reader = MachineSettings.defaults(environment)
+                .storeDirectory(saved.file().resolveSibling("."));
+        new Variables(environment.variables()).applyAround(saved, reader);
         return reader;
     }
 
     private String variable(SavedSettings saved, String key) {
-        return ofOwner().containsKey(key) ? "" : Variables.ofProcess().deciding(key, saved);
+        return ofOwner().containsKey(key) ? "" : new Variables(environment.variables()).deciding(key, saved);
     }
 
     private void list(SavedSettings saved) {
@@ -199,7 +205,7 @@ public final class ConfigCommand implements Callable<Integer> {
                                     ? " (" + variable(saved, key) + ")"
                                     : isSet ? "" : " (default)")));
         }
-        System.out.println(
+        environment.println(
                 json
                         ? values.toString()
                         : Columns.of(rows)
@@ -214,7 +220,7 @@ public final class ConfigCommand implements Callable<Integer> {
     }
 
     private int set(SavedSettings saved, String key, String typed) throws IOException, InterruptedException {
-        JsonNode value = MachineSettings.defaults()
+        JsonNode value = MachineSettings.defaults(environment)
                 .storeDirectory(saved.file().resolveSibling("."))
                 .set("config set", key, typed)
                 .value(key);
@@ -229,13 +235,14 @@ public final class ConfigCommand implements Callable<Integer> {
         return change(saved, key, ProfileReader.isPath(key) ? absolute(value) : value);
     }
 
-    private static JsonNode absolute(JsonNode paths) {
+    private JsonNode absolute(JsonNode paths) {
         return paths.isArray()
                 ? JsonNodeFactory.instance
                         .arrayNode()
-                        .addAll(paths.valueStream().map(ConfigCommand::absolute).toList())
+                        .addAll(paths.valueStream().map(each -> absolute(each)).toList())
                 : paths.isString()
-                        ? JsonNodeFactory.instance.stringNode(Home.path(paths.asString())
+                        ? JsonNodeFactory.instance.stringNode(environment
+                                .path(paths.asString())
                                 .toAbsolutePath()
                                 .normalize()
                                 .toString())
@@ -243,7 +250,7 @@ public final class ConfigCommand implements Callable<Integer> {
     }
 
     private void check(Consumer<ProfileReader> keys) {
-        new MachineSettings(store.root(), "", "", keys).checkKeys();
+        new MachineSettings(environment, store.root(), "", "", keys).checkKeys();
     }
 
     private int change(SavedSettings saved, String key, @Nullable JsonNode value)
@@ -281,15 +288,16 @@ public final class ConfigCommand implements Callable<Integer> {
                 ? machine
                 : null;
         if (json) {
-            System.out.println(JsonMapper.shared().createObjectNode().set(key, now));
+            environment.println(JsonMapper.shared().createObjectNode().set(key, now));
             return CommandLine.ExitCode.OK;
         }
         String variable = variable(changed, key);
-        System.out.println(
+        environment.println(
                 key + " is " + shown(key, now) + (variable.isEmpty() ? "." : ", as long as " + variable + " is set."));
-        String overriding = machine == null || signer != null ? "" : new Background(machine).overriding(key);
+        String overriding =
+                machine == null || signer != null ? "" : new Background(environment, machine).overriding(key);
         if (!overriding.isEmpty()) {
-            System.out.println(TerminalSize.now().wrap(overriding));
+            Terminal.printWrapped(environment, overriding);
             return CommandLine.ExitCode.OK;
         }
         return stale == null ? CommandLine.ExitCode.OK : offerRestart(stale);
@@ -303,19 +311,18 @@ public final class ConfigCommand implements Callable<Integer> {
         }
     }
 
-    private static int offerRestart(MachineStore running) throws IOException, InterruptedException {
-        if (new Background(running).options().isEmpty()) {
-            System.out.println(
+    private int offerRestart(MachineStore running) throws IOException, InterruptedException {
+        if (new Background(environment, running).options().isEmpty()) {
+            environment.println(
                     "It holds from the next start: shoal down, then shoal " + running.command() + " --background");
-        } else if (System.console() instanceof Console console
-                && console.isTerminal()
+        } else if (environment.streams().console() instanceof Console console
                 && Objects.requireNonNullElse(
                                 console.readLine("It holds from the next start. Restart Shoal now? [Y/n] "), "n")
                         .strip()
                         .matches("(?i)|y|yes")) {
-            return RestartCommand.restart(running);
+            return RestartCommand.restart(environment, running);
         } else {
-            System.out.println("It holds from the next start: shoal restart");
+            environment.println("It holds from the next start: shoal restart");
         }
         return CommandLine.ExitCode.OK;
     }
@@ -323,6 +330,7 @@ public final class ConfigCommand implements Callable<Integer> {
     /** The swarm's models load anew with it, on every machine that hears of it. */
     private void sign(MachineStore signer, String key, JsonNode value) throws IOException {
         signer.give(new Order.Configure(key, value));
-        machine = new MachineStore(signer.path(), SwarmBook.open(signer.path()).orElseThrow());
+        machine = new MachineStore(
+                environment, signer.path(), SwarmBook.open(signer.path()).orElseThrow());
     }
 }

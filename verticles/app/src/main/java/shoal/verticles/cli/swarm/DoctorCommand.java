@@ -45,11 +45,10 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.config.ProfileReader;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Capacity;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.forecast.SwarmCapacity;
@@ -126,10 +125,17 @@ public final class DoctorCommand implements Callable<Integer> {
     private @Nullable Path reportFile;
 
     @Mixin
-    private final SwarmStoreOption store = new SwarmStoreOption();
+    private final SwarmStoreOption store;
 
     private final List<Finding> findings = new ArrayList<>();
     private final List<Map<String, Object>> devices = new ArrayList<>();
+
+    private final Environment environment;
+
+    DoctorCommand(Environment environment) {
+        this.environment = environment;
+        store = new SwarmStoreOption(environment);
+    }
 
     /** The result of one check. */
     private enum Verdict {
@@ -152,7 +158,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        var reader = new ProfileReader();
+        var reader = environment.profileReader();
         if (config != null) {
             reader.file(config);
         }
@@ -183,16 +189,16 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         boolean runs = findings.stream().noneMatch(finding -> finding.verdict() == Verdict.MISSING);
         if (json) {
-            System.out.println(JsonMapper.shared().writeValueAsString(report(runs)));
+            environment.println(JsonMapper.shared().writeValueAsString(report(runs)));
         } else {
             print();
-            System.out.println(runs ? "A node can run here." : "A node cannot run here yet: mend what is missing.");
+            environment.println(runs ? "A node can run here." : "A node cannot run here yet: mend what is missing.");
         }
         if (reportFile != null) {
             AtomicFile.write(
                     reportFile,
                     JsonMapper.shared().writerWithDefaultPrettyPrinter().writeValueAsString(report(runs)) + "\n");
-            System.err.println(
+            environment.note(
                     "The report is in " + reportFile + ". It names this machine's hardware, folders and addresses.");
         }
         return runs ? 0 : ExitCodes.FAILURE;
@@ -283,7 +289,7 @@ public final class DoctorCommand implements Callable<Integer> {
                     null));
         }
         for (DeviceInfo device : ggml.devices()) {
-            System.err.println("Trying " + device.id() + " …");
+            environment.note("Trying " + device.id() + " …");
             DeviceVerdict verdict = ggml.verdict(device.id(), threads);
             Map<String, Object> told =
                     list(device, 0, verdict.fault().isEmpty() ? Verdict.OK : Verdict.NOTE, "; " + verdict.describe());
@@ -301,7 +307,7 @@ public final class DoctorCommand implements Callable<Integer> {
                             "imports_files",
                             verdict.fault().isEmpty() && ggml.importsFiles(device.id())));
             if (reportFile != null) {
-                System.err.println("Comparing a model of each family and type on " + device.id() + " …");
+                environment.note("Comparing a model of each family and type on " + device.id() + " …");
                 told.put("models", ggml.check(device.id()));
             }
         }
@@ -370,8 +376,8 @@ public final class DoctorCommand implements Callable<Integer> {
         String remedy = "'shoal search' shows what each model needs.";
         try {
             SwarmCapacity swarm = compute.memoryBytes() > 0
-                    ? Capacities.alone(compute, Set.of())
-                    : Capacities.survey(store, List.of());
+                    ? Capacities.alone(environment, compute, Set.of())
+                    : Capacities.survey(environment, store, List.of());
             String room = ByteSize.text(swarm.machines().stream()
                             .mapToLong(Capacity::memoryBytes)
                             .sum()) + " of memory for models";
@@ -464,10 +470,10 @@ public final class DoctorCommand implements Callable<Integer> {
         String software = "shoal " + Version.number();
         List<Endpoint> named = profile.relay().relays();
         for (Endpoint relay : named.isEmpty() && member != null ? List.of(member) : named) {
-            add(RouterCheck.run(profile, relay, software));
+            add(RouterCheck.run(environment, profile, relay, software));
         }
         if (member != null) {
-            add(JoinCheck.run(profile, member, software));
+            add(JoinCheck.run(environment, profile, member, software));
         } else if (named.isEmpty()) {
             not(Verdict.NOTE, "routers", "not checked", "Name a rendezvous to ask with --relay HOST.");
         }
@@ -484,8 +490,8 @@ public final class DoctorCommand implements Callable<Integer> {
         if (LocalNetworkPermission.isRefused()) {
             not(Verdict.NOTE, "local network", LocalNetworkPermission.REFUSED, LocalNetworkPermission.REMEDY);
         } else if (LocalNetworkPermission.isNeeded()
-                && Home.ofUser().directory() != null
-                && UserService.ofSystem().isInstalled()) {
+                && environment.home().directory() != null
+                && UserService.ofSystem(environment).isInstalled()) {
             not(
                     Verdict.NOTE,
                     "local network",
@@ -574,12 +580,12 @@ public final class DoctorCommand implements Callable<Integer> {
 
     /** What fits comes first, then what needs the user, and then what is in order. */
     private void print() {
-        TerminalSize size = TerminalSize.now();
+        TerminalSize size = TerminalSize.now(environment);
         findings.stream()
                 .filter(finding -> finding.what().equals(MODELS))
-                .forEach(finding -> System.out.println(size.wrap(finding.text()) + "\n"));
+                .forEach(finding -> environment.println(size.wrap(finding.text()) + "\n"));
         List<Finding> routine = findings.stream()
-                .filter(finding -> TerminalSize.isTerminal()
+                .filter(finding -> TerminalSize.isTerminal(environment)
                         && finding.verdict() == Verdict.OK
                         && finding.what().matches(ROUTINE))
                 .toList();
@@ -591,7 +597,7 @@ public final class DoctorCommand implements Callable<Integer> {
         Stream.concat(findings.stream(), routine.isEmpty() ? Stream.empty() : Stream.of(folded))
                 .filter(finding -> !finding.what().equals(MODELS) && !routine.contains(finding))
                 .sorted(Comparator.comparing(Finding::verdict).reversed())
-                .forEach(finding -> System.out.println(size.wrap(
+                .forEach(finding -> environment.println(size.wrap(
                         String.format(
                                 Locale.ROOT,
                                 "%-8s %-14s ",

@@ -8,6 +8,7 @@ import picocli.CommandLine.Mixin;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.service.Restarts;
 
@@ -21,16 +22,24 @@ public final class DownCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    DownCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         MachineStore machine = store.find();
-        System.out.println("Shoal " + (end(machine) ? "runs here no more" : "did not run here")
-                + ". Start it with: shoal " + machine.command() + " --background");
+        environment
+                .out()
+                .println("Shoal " + (end(environment, machine) ? "runs here no more" : "did not run here")
+                        + ". Start it with: shoal " + machine.command() + " --background");
         return CommandLine.ExitCode.OK;
     }
 
     /** Waits until others have taken the machine's layers over and it has ended. Returns whether it ran. */
-    static boolean end(MachineStore machine) throws IOException, InterruptedException {
+    static boolean end(Environment environment, MachineStore machine) throws IOException, InterruptedException {
         ProcessHandle process = Orders.process(machine.path()).orElse(null);
         boolean wouldRestart = Restarts.end(machine.path());
         if (process == null) {
@@ -39,7 +48,7 @@ public final class DownCommand implements Callable<Integer> {
         if (!process.destroy() && process.isAlive()) {
             throw new IOException("process " + process.pid() + " is another user's. Run shoal down as that user.");
         }
-        var out = new StatusLine();
+        var out = new StatusLine(environment);
         out.show("ending");
         // A process whose parent never asks for its exit code stays alive, but has no command any more.
         while (process.isAlive() && process.info().command().isPresent()) {

@@ -13,6 +13,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.expert.GatekeeperTraining;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.CoordinatorHttp;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -25,7 +26,7 @@ import tools.jackson.databind.node.ObjectNode;
         mixinStandardHelpOptions = true)
 public final class GatekeeperCommand implements Callable<Integer> {
     @Mixin
-    private final CoordinatorHttp door = new CoordinatorHttp();
+    private final CoordinatorHttp door;
 
     @Parameters(
             index = "0",
@@ -51,6 +52,13 @@ public final class GatekeeperCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
+    private final Environment environment;
+
+    GatekeeperCommand(Environment environment) {
+        this.environment = environment;
+        door = new CoordinatorHttp(environment);
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         boolean trains = action.equals("train");
@@ -68,7 +76,7 @@ public final class GatekeeperCommand implements Callable<Integer> {
                     Bounds.requireRange("--clusters", clusters.intValue(), 1, GatekeeperTraining.MOST_CLUSTERS));
         }
         JsonNode told = door.page().post("gatekeeper", body);
-        System.out.print(json ? told + "\n" : text(told));
+        environment.out().print(json ? told + "\n" : text(told));
         return 0;
     }
 

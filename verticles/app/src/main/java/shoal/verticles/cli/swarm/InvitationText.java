@@ -16,6 +16,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalQr;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -34,31 +35,34 @@ final class InvitationText {
      *
      * @param keptRows how many rows must stay in sight beside the QR code, which is otherwise left out; negative to draw it anyway
      */
-    static void print(String code, String terms, PrintStream notes, String sees, int keptRows) {
-        if (!TerminalSize.isTerminal() && keptRows >= 0) {
-            System.out.println("others join with:  shoal join " + code + "    (" + terms + ")");
+    static void print(
+            Environment environment, String code, String terms, PrintStream notes, String sees, int keptRows) {
+        if (!TerminalSize.isTerminal(environment) && keptRows >= 0) {
+            environment.println("others join with:  shoal join " + code + "    (" + terms + ")");
             notes.println(sees);
             return;
         }
-        TerminalSize size = TerminalSize.now();
+        TerminalSize size = TerminalSize.now(environment);
         String qr = TerminalQr.render(code);
         String text = size.wrap("\nOthers join with the invitation below (" + terms + "). " + sees.replace('\n', ' '))
                 + "\n\n";
         if (keptRows < 0 || (qr + text).lines().count() + keptRows + 1 <= size.rows()) {
-            Terminal.control(System.out, qr);
+            Terminal.control(environment.out(), qr);
         }
-        System.out.println(text + "shoal join " + code);
+        environment.println(text + "shoal join " + code);
     }
 
     /** The invitation that {@code up} ends its start with. */
-    static void printFirst(String code, Charter charter, String ownPage) {
-        if (TerminalSize.isTerminal()) { // The proof outlasts the invitation, so it stays out of captured output.
-            System.out.println("page that can invite  " + ownPage);
+    static void printFirst(Environment environment, String code, Charter charter, String ownPage) {
+        if (TerminalSize.isTerminal(
+                environment)) { // The proof outlasts the invitation, so it stays out of captured output.
+            environment.println("page that can invite  " + ownPage);
         }
         print(
+                environment,
                 code,
                 "24 hours; shoal invite makes more, with a QR code",
-                System.out,
+                environment.out(),
                 sees(Right.COMPUTE, true, charter.isPrivate()),
                 START_ROWS);
     }

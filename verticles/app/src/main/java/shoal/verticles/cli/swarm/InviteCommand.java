@@ -25,6 +25,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Order;
@@ -108,6 +109,12 @@ public final class InviteCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private CommandSpec spec;
 
+    private final Environment environment;
+
+    InviteCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         if (page) {
@@ -117,7 +124,7 @@ public final class InviteCommand implements Callable<Integer> {
                 throw new IOException(
                         "this machine has no page, or runs an earlier Shoal. Use shoal invite without --page.");
             }
-            System.out.println(json ? JsonMapper.shared().createObjectNode().put("page", address) : address);
+            environment.println(json ? JsonMapper.shared().createObjectNode().put("page", address) : address);
         } else if (list) {
             requireAlone("--list");
             list(store.find().book());
@@ -150,13 +157,14 @@ public final class InviteCommand implements Callable<Integer> {
             throw new IOException("the running shoal up is too old for --no-standby. Start it again.");
         }
         if (json) {
-            System.out.println(OrderCodec.json(answer));
+            environment.println(OrderCodec.json(answer));
         } else {
             InvitationText.print(
+                    environment,
                     answer.code(),
                     right.name().toLowerCase(Locale.ROOT) + ", " + expires.strip() + ", "
                             + (uses == 1 ? "one machine" : uses + " machines"),
-                    System.err, // Scripts take the code from the one line of standard output.
+                    environment.err(), // Scripts take the code from the one line of standard output.
                     InvitationText.sees(
                             Right.valueOf(right.name()),
                             !withoutStandby,
@@ -168,7 +176,7 @@ public final class InviteCommand implements Callable<Integer> {
     private void list(SwarmBook book) {
         long now = book.clock().instant().getEpochSecond();
         ArrayNode all = InvitationText.list(new Administrator(book).ledger(), book.roster(), now);
-        System.out.println(json ? all.toString() : InvitationText.table(all, now));
+        environment.println(json ? all.toString() : InvitationText.table(all, now));
     }
 
     /** It works while nothing runs too, so that a leaked code need not be valid for a moment after the next start. */
@@ -195,12 +203,12 @@ public final class InviteCommand implements Callable<Integer> {
             ObjectNode told = JsonMapper.shared().createObjectNode();
             ids.forEach(told.putArray("withdrawn")::add);
             members.forEach(told.putArray("members")::add);
-            System.out.println(told);
+            environment.println(told);
             return;
         }
-        System.out.println(ids.isEmpty() ? "No invitation was open." : "withdrawn: " + String.join(", ", ids));
+        environment.println(ids.isEmpty() ? "No invitation was open." : "withdrawn: " + String.join(", ", ids));
         if (!members.isEmpty()) {
-            System.out.println("Members that came by " + (ids.size() == 1 ? "it" : "them")
+            environment.println("Members that came by " + (ids.size() == 1 ? "it" : "them")
                     + " stay until shoal remove: " + String.join(", ", members));
         }
     }

@@ -20,11 +20,11 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.member.InvitationCode;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.machine.HomeNetwork;
 import shoal.verticles.machine.MachineSettings;
@@ -73,21 +73,28 @@ public final class JoinCommand implements Callable<Integer> {
                     "Whether the swarm gets the models that this machine had on its own (default: ask in a terminal, else no).")
     private @Nullable Boolean bringModels;
 
-    private final BufferedReader keyboard =
-            new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+    private final Environment environment;
+    private final BufferedReader keyboard;
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private MachineOptions machineOptions;
 
+    JoinCommand(Environment environment) {
+        this.environment = environment;
+        keyboard = new BufferedReader(new InputStreamReader(environment.in(), StandardCharsets.UTF_8));
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (out != null) {
-            List<Path> shards = words.stream().map(Home::path).toList();
+            List<Path> shards = words.stream().map(environment::path).toList();
             if (shards.isEmpty() || InvitationCode.isMeant(words.getFirst()) && !Files.exists(shards.getFirst())) {
                 throw new ProfileException("--out needs the shards to put together: shoal join SHARD... --out FILE");
             }
-            System.out.printf(Locale.ROOT, "%s  %,d bytes%n", out, new ModelSplitter().join(shards, out, !unverified));
+            environment
+                    .out()
+                    .printf(Locale.ROOT, "%s  %,d bytes%n", out, new ModelSplitter().join(shards, out, !unverified));
             return CommandLine.ExitCode.OK;
         }
         String typed = String.join(" ", words);
@@ -103,30 +110,30 @@ public final class JoinCommand implements Callable<Integer> {
             code = ask(machineOptions.preview());
         }
         boolean isForeign = own != null && code != null && !code.isOf(own.book().owner());
-        OwnSwarm ending = own != null && isForeign && own.isAlone() ? new OwnSwarm(own) : null;
+        OwnSwarm ending = own != null && isForeign && own.isAlone() ? new OwnSwarm(environment, own) : null;
         if (ending != null) {
             ending.giveWay(bringModels, keyboard);
             machineOptions.useStore(ending.machine().path());
         } else if (own != null && isForeign) {
-            System.out.println(
-                    "This machine also owns \"" + own.swarmName() + "\". Commands go to that swarm while it runs,"
-                            + " and to the joined one with --store " + machineOptions.folder(MachineStore.MEMBER));
+            environment.println("This machine also owns \"" + own.swarmName()
+                    + "\". Commands go to that swarm while it runs," + " and to the joined one with --store "
+                    + machineOptions.folder(MachineStore.MEMBER));
         }
         if (code != null
                 && machineOptions.membership() instanceof MachineStore member
                 && isOfFellow(code, member.book())) {
-            DownCommand.end(member); // That member may have founded a successor.
+            DownCommand.end(environment, member); // That member may have founded a successor.
         }
         MachineSettings settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
         if (Orders.isRunning(settings.store())) {
             throw new ProfileException("another shoal join or shoal up uses " + settings.store()
                     + ". End it with shoal down, or pass --store DIR.");
         }
-        MachineOptions.quiet();
+        MachineOptions.quiet(environment);
         RoleStores.migrate(settings.store());
         boolean isNew = SwarmBook.open(settings.store()).isEmpty();
         SwarmBook book = membership(code, settings);
-        MachineOptions.enter(settings.store(), book.owner(), isNew);
+        MachineOptions.enter(environment, settings.store(), book.owner(), isNew);
         if (ending != null) {
             ending.dropSettings();
             settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
@@ -156,10 +163,10 @@ public final class JoinCommand implements Callable<Integer> {
         if (before == null
                 || given != null
                         && !given.isOf(before.owner())
-                        && new MachineStore(settings.store(), before).isAlone()) {
+                        && new MachineStore(environment, settings.store(), before).isAlone()) {
             InvitationCode code = given == null ? ask(settings) : given;
-            System.out.println("asking the swarm's owner …");
-            return Redemption.redeem(code, !noStandby, settings);
+            environment.println("asking the swarm's owner …");
+            return Redemption.redeem(environment, code, !noStandby, settings);
         }
         String name = before.roster().charter().name();
         if (before.isOwner()) {
@@ -177,17 +184,19 @@ public final class JoinCommand implements Callable<Integer> {
         try { // The code may be for another right, or for a machine that was removed while it was off.
             boolean keepsItsName = machineOptions.name() == null
                     && before.roster().member(before.machine()).isPresent();
-            SwarmBook book =
-                    Redemption.redeem(given, !noStandby, keepsItsName ? settings.named(before.name()) : settings);
+            SwarmBook book = Redemption.redeem(
+                    environment, given, !noStandby, keepsItsName ? settings.named(before.name()) : settings);
             if (!book.owner().equals(before.owner()) && given.isOf(book.owner())) {
                 new SwarmChange(settings.store()).carryOver(book.owner());
-                System.out.println(TerminalSize.now()
-                        .wrap("\"" + name + "\" goes on under "
-                                + book.roster().owner().name() + ". This machine follows, and keeps its files."));
+                Terminal.printWrapped(
+                        environment,
+                        "\"" + name + "\" goes on under "
+                                + book.roster().owner().name()
+                                + ". This machine follows, and keeps its files.");
             }
             return book;
         } catch (IOException notAgain) {
-            System.out.println(
+            environment.println(
                     "This machine is a member already and goes on as it was, although " + ErrorLine.of(notAgain));
             return before;
         }
@@ -198,21 +207,21 @@ public final class JoinCommand implements Callable<Integer> {
     }
 
     private InvitationCode ask(MachineSettings settings) throws IOException {
-        System.out.println("looking for swarms in this network …");
+        environment.println("looking for swarms in this network …");
         try {
             List<NearbySwarms.Found> nearby = HomeNetwork.nearby(settings);
-            nearby.forEach(swarm -> System.out.println("  \"" + swarm.name() + "\" at " + swarm.address()));
+            nearby.forEach(swarm -> environment.println("  \"" + swarm.name() + "\" at " + swarm.address()));
             if (nearby.isEmpty()) {
-                System.out.println("  none; an invitation leads to one in another network too");
+                environment.println("  none; an invitation leads to one in another network too");
             }
         } catch (IOException noMulticast) {
-            System.out.println("  that is not possible here: " + ErrorLine.of(noMulticast));
+            environment.println("  that is not possible here: " + ErrorLine.of(noMulticast));
         }
-        System.out.print("invitation (sh1-…): ");
-        System.out.flush();
+        environment.out().print("invitation (sh1-…): ");
+        environment.out().flush();
         String line = keyboard.readLine();
         if (line == null || line.isBlank()) {
-            System.out.println();
+            environment.out().println();
             throw new ProfileException("no invitation was typed. The swarm's owner gets one from: shoal invite");
         }
         return parse(line);
@@ -220,11 +229,11 @@ public final class JoinCommand implements Callable<Integer> {
 
     private int run(MachineSettings settings, SwarmBook book) throws IOException, InterruptedException {
         VectorModule.requireFor(settings.profile().compute().kernels());
-        MachineOptions.logByNames(book);
-        var console = new MemberConsole(book);
+        MachineOptions.logByNames(environment, book);
+        var console = new MemberConsole(environment, book);
 
         String name = book.roster().charter().name();
-        try (var machine = new MemberMachine(settings, book)) {
+        try (var machine = new MemberMachine(environment, settings, book)) {
             machineOptions.endOnSignal(
                     () -> console.say((machine.holdsLayers() ? "handing over; a second Ctrl-C ends it at once. " : "")
                             + "This machine stays a member: shoal join starts it again."));
@@ -244,7 +253,7 @@ public final class JoinCommand implements Callable<Integer> {
                 }
                 console.say("left \"" + name + "\"");
             } finally {
-                MachineOptions.silenceLog();
+                environment.log().silence();
             }
         }
         return CommandLine.ExitCode.OK;

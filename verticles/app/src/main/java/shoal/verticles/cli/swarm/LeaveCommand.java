@@ -7,6 +7,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.order.Order;
 
 /** Ends this machine's own membership. */
@@ -19,6 +20,12 @@ public final class LeaveCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    LeaveCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         MachineStore found = store.findMembership();
@@ -30,7 +37,7 @@ public final class LeaveCommand implements Callable<Integer> {
         }
         boolean told = found.isRunning() && found.give(new Order.Leave()).ownerTold();
         found.book().end();
-        System.out.println("This machine has left \"" + name + "\"; the model's files stay in " + found.path() + "."
+        environment.println("This machine has left \"" + name + "\"; the model's files stay in " + found.path() + "."
                 + (told
                         ? ""
                         : " The owner was not told, and takes it off the list with: shoal remove "

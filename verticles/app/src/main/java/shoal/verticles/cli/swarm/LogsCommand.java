@@ -12,6 +12,7 @@ import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.service.LogReader;
 
 /** Shows the log of a machine that runs without a terminal. */
@@ -37,6 +38,12 @@ public final class LogsCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    LogsCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (count < 0) {
@@ -46,7 +53,7 @@ public final class LogsCommand implements Callable<Integer> {
         var log = new LogReader(machine.path());
         List<String> lines = log.next();
         if (lines.isEmpty()) {
-            System.err.println("There is no log yet. One is kept by: shoal " + machine.command() + " --background");
+            environment.note("There is no log yet. One is kept by: shoal " + machine.command() + " --background");
         }
         show(lines.subList(Math.max(0, lines.size() - count), lines.size()));
         while (follows) {
@@ -56,7 +63,7 @@ public final class LogsCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private static void show(List<String> lines) {
-        lines.forEach(line -> Output.show(System.out, line + System.lineSeparator()));
+    private void show(List<String> lines) {
+        lines.forEach(line -> Output.show(environment.out(), line + System.lineSeparator()));
     }
 }

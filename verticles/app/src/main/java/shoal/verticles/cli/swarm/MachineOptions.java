@@ -22,11 +22,9 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
-import shoal.bridge.library.ProcessEnd;
 import shoal.codec.base.NodeId;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
-import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Amounts;
@@ -35,7 +33,7 @@ import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.launcher.Signals;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.HomeNetwork;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.Orders;
@@ -155,6 +153,12 @@ final class MachineOptions {
 
     private List<String> notes = List.of();
 
+    private final Environment environment;
+
+    MachineOptions(Environment environment) {
+        this.environment = environment;
+    }
+
     @Nullable String name() {
         return name;
     }
@@ -167,31 +171,33 @@ final class MachineOptions {
      */
     MachineSettings settings(String command, Map<String, JsonNode> remembered)
             throws IOException, InterruptedException {
-        Path folder = MachineStore.of(store, command);
-        if (SwarmBook.open(MachineStore.root(store)).isEmpty()) {
-            SavedSettings.adopt(MachineStore.root(store), folder);
+        Path folder = MachineStore.of(environment, store, command);
+        if (SwarmBook.open(MachineStore.root(environment, store)).isEmpty()) {
+            SavedSettings.adopt(MachineStore.root(environment, store), folder);
         }
         SavedSettings before = SavedSettings.read(folder);
         SavedSettings saved = remembering(before, remembered);
         Consumer<ProfileReader> keys = reader -> {
-            Variables.ofProcess().applyAround(saved, reader);
+            new Variables(environment.variables()).applyAround(saved, reader);
             apply(reader);
         };
-        notes = Variables.ofProcess().notes(saved, command.equals(MachineStore.OWNER));
-        var checked = new MachineSettings(folder, "shoal " + Version.number(), name == null ? hostName() : name, keys);
+        notes = new Variables(environment.variables()).notes(saved, command.equals(MachineStore.OWNER));
+        var checked = new MachineSettings(
+                environment, folder, "shoal " + Version.number(), name == null ? hostName() : name, keys);
         checked.checkKeys();
         notes = Stream.concat(notes.stream(), checked.doubts().stream()).toList();
 
         if (unattended) {
-            HomeNetwork.await(checked, NETWORK_TIMEOUT);
+            HomeNetwork.await(environment, checked, NETWORK_TIMEOUT);
         }
         checked.check();
-        HomeNetwork.tellIfBarred(checked);
+        HomeNetwork.tellIfBarred(environment, checked);
         int free = freeApiPort(checked.profile().api(), saved.values().containsKey("api.port"));
         if (!saved.equals(before)) {
             saved.write();
         }
         return new MachineSettings(
+                environment,
                 folder,
                 checked.software(),
                 checked.machineName(),
@@ -199,26 +205,30 @@ final class MachineOptions {
     }
 
     Path folder(String command) throws IOException {
-        return MachineStore.of(store, command);
+        return MachineStore.of(environment, store, command);
     }
 
     /** The swarm that this machine owns, unless it is a member of another already. */
     @Nullable MachineStore ownSwarm() throws IOException {
         return membership() != null
                 ? null
-                : MachineStore.find(store, MachineStore.OWNER).orElse(null);
+                : MachineStore.find(environment, store, MachineStore.OWNER).orElse(null);
     }
 
     /** The swarm that this machine has joined. */
     @Nullable MachineStore membership() throws IOException {
-        return MachineStore.find(store, MachineStore.MEMBER)
+        return MachineStore.find(environment, store, MachineStore.MEMBER)
                 .filter(found -> !found.book().isOwner())
                 .orElse(null);
     }
 
     /** The swarm that this machine has joined, unless it has an own one too, or the user has named a store. */
     @Nullable MachineStore membershipAlone() throws IOException {
-        return store == null && MachineStore.find(null, MachineStore.OWNER).isEmpty() ? membership() : null;
+        return store == null
+                        && MachineStore.find(environment, null, MachineStore.OWNER)
+                                .isEmpty()
+                ? membership()
+                : null;
     }
 
     void useStore(Path folder) {
@@ -227,14 +237,19 @@ final class MachineOptions {
 
     /** The options alone, for a look at the network. It saves nothing. */
     MachineSettings preview() throws IOException {
-        return new MachineSettings(MachineStore.root(store), "shoal " + Version.number(), hostName(), this::apply);
+        return new MachineSettings(
+                environment,
+                MachineStore.root(environment, store),
+                "shoal " + Version.number(),
+                hostName(),
+                this::apply);
     }
 
     /** As {@link SwarmChange#enter}. */
-    static void enter(Path store, NodeId owner, boolean isNew) throws IOException {
+    static void enter(Environment environment, Path store, NodeId owner, boolean isNew) throws IOException {
         var change = new SwarmChange(store);
         if (change.enter(owner, isNew)) {
-            System.out.println(
+            environment.println(
                     "The models of this machine's last swarm are served no more. They lie in " + change.earlierFiles());
         }
     }
@@ -256,19 +271,23 @@ final class MachineOptions {
         if (!unattended) {
             return true;
         }
-        Path folder = MachineStore.of(store, command);
-        System.setOut(Terminal.escaping(new MachineLog(folder), StandardCharsets.UTF_8));
-        System.setErr(Terminal.escaping(new MachineLog(folder), StandardCharsets.UTF_8));
-        Signals.on("HUP", () -> {}); // The terminal from which it was started may close.
-        Signals.on("INT", () -> {}); // The keys there are meant for the chat that started it.
-        Signals.on("TSTP", () -> {});
+        Path folder = MachineStore.of(environment, store, command);
+        environment
+                .streams()
+                .redirect(
+                        Terminal.escaping(new MachineLog(folder), StandardCharsets.UTF_8),
+                        Terminal.escaping(new MachineLog(folder), StandardCharsets.UTF_8));
+        environment.lifetime().onSignal("HUP", () -> {}); // The terminal from which it was started may close.
+        environment.lifetime().onSignal("INT", () -> {}); // The keys there are meant for the chat that started it.
+        environment.lifetime().onSignal("TSTP", () -> {});
         String obstacle = SwarmBook.open(folder).isEmpty()
                 ? "this machine is in no swarm any more. Start one with shoal up MODEL, or shoal join."
                 : Orders.process(folder).isPresent() ? "it runs already." : null;
         if (obstacle != null) {
-            System.err.println("shoal: " + obstacle);
+            environment.note("shoal: " + obstacle);
         } else {
-            Background.noteStart(folder, spec.commandLine().getParseResult().originalArgs());
+            Background.noteStart(
+                    environment, folder, spec.commandLine().getParseResult().originalArgs());
         }
         return obstacle == null;
     }
@@ -293,10 +312,10 @@ final class MachineOptions {
         if (!isPublic && agreedToPublic) {
             words.add("--public");
         }
-        if (System.getProperty(ConsoleLog.LEVEL_SET) instanceof String level) {
+        if (environment.log().askedLevel() instanceof String level) {
             words.add("--log-level=" + level);
         }
-        return new Background(new MachineStore(settings.store(), book)).start(words);
+        return new Background(environment, new MachineStore(environment, settings.store(), book)).start(words);
     }
 
     private SavedSettings remembering(SavedSettings before, Map<String, JsonNode> remembered) {
@@ -315,10 +334,10 @@ final class MachineOptions {
     /** Tells which variables hold, and that a setting will be gone at the next start. A start in the background repeats its machine's lines. */
     void tellSettings() {
         if (!background) {
-            notes.forEach(line -> System.out.println(TerminalSize.now().wrap(line)));
+            notes.forEach(line -> Terminal.printWrapped(environment, line));
         }
         if (!assignments.isEmpty() && !unattended) {
-            System.out.println("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
+            environment.println("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
         }
     }
 
@@ -378,8 +397,8 @@ final class MachineOptions {
      * Keeps the terminal to what the user needs. The consoles tell the pipeline's state in their own words, and most relays that a member
      * tries are addresses in other homes, whose silence is no news.
      */
-    static void quiet() {
-        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
+    static void quiet(Environment environment) {
+        if (environment.log().askedLevel() == null) {
             ConsoleLog.setLevel("warn");
             var log = (LoggerContext) LoggerFactory.getILoggerFactory();
             for (String noisy :
@@ -389,23 +408,18 @@ final class MachineOptions {
         }
     }
 
-    static void logByNames(SwarmBook book) {
-        ConsoleLog.spellBy(message -> book.inventory().spell(message));
+    static void logByNames(Environment environment, SwarmBook book) {
+        environment.log().spellBy(message -> book.inventory().spell(message));
     }
 
     /** Ends on Ctrl-C without a report of each connection's loss. */
     void endOnSignal(Runnable atSignal) {
         for (String signal : unattended ? List.of("TERM") : List.of("INT", "TERM")) {
-            Signals.on(signal, () -> {
-                silenceLog();
+            environment.lifetime().onSignal(signal, () -> {
+                environment.log().silence();
                 atSignal.run();
-                ProcessEnd.exit(CommandLine.ExitCode.OK);
+                environment.lifetime().exit(CommandLine.ExitCode.OK);
             });
         }
-    }
-
-    /** The verticles would report each other's end as a loss. */
-    static void silenceLog() {
-        ((LoggerContext) LoggerFactory.getILoggerFactory()).stop();
     }
 }

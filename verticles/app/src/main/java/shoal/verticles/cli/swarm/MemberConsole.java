@@ -16,6 +16,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Reply;
 
@@ -27,8 +28,9 @@ final class MemberConsole {
     /** Outside a terminal no line can be redrawn, so progress is told at this interval. */
     private static final Duration LOGGED_INTERVAL = Duration.ofSeconds(10);
 
+    private final Environment environment;
     private final SwarmBook book;
-    private final boolean redraws = TerminalSize.isTerminal();
+    private final boolean redraws;
     private final Map<Integer, LayerRange> layers = new HashMap<>();
     private final CountDownLatch heard = new CountDownLatch(1);
     private String state = "";
@@ -36,7 +38,9 @@ final class MemberConsole {
     private boolean lineIsOpen;
     private long toldAtNanos = System.nanoTime();
 
-    MemberConsole(SwarmBook book) {
+    MemberConsole(Environment environment, SwarmBook book) {
+        this.environment = environment;
+        redraws = TerminalSize.isTerminal(environment);
         this.book = book;
     }
 
@@ -75,11 +79,11 @@ final class MemberConsole {
             return;
         }
         if (redraws) {
-            Terminal.control(System.out, "\r\u001b[K" + line + (lasts ? "\n" : ""));
+            Terminal.control(environment.out(), "\r\u001b[K" + line + (lasts ? "\n" : ""));
             lineIsOpen = !lasts;
         } else if (lasts || System.nanoTime() - toldAtNanos > LOGGED_INTERVAL.toNanos()) {
             toldAtNanos = System.nanoTime();
-            System.out.println(line);
+            environment.println(line);
         }
     }
 
@@ -96,12 +100,12 @@ final class MemberConsole {
                             ? "this machine " + StatusText.duty(book.roster(), book.machine(), book.right())
                             : state)
                     + (page == null ? "" : (redraws ? "\n" : "      ") + "page and API  " + page);
-            System.out.println(TerminalSize.now().wrap(joined) + StatusText.forPeople(pages));
+            environment.println(TerminalSize.now(environment).wrap(joined) + StatusText.forPeople(pages));
         }
     }
 
     synchronized void say(String line) {
-        System.out.println((lineIsOpen ? "\n" : "") + line);
+        environment.println((lineIsOpen ? "\n" : "") + line);
         lineIsOpen = false;
     }
 

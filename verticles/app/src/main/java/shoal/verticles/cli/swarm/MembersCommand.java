@@ -10,6 +10,7 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.SwarmView;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
@@ -26,6 +27,12 @@ public final class MembersCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    MembersCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         MachineStore found = store.find();
@@ -33,10 +40,10 @@ public final class MembersCommand implements Callable<Integer> {
         Reply.Roster roster =
                 status == null ? SwarmView.roster(found.book(), "shoal " + Version.number()) : status.roster();
         List<JsonNode> models = status == null ? List.of() : status.models();
-        System.out.println(
+        environment.println(
                 json
                         ? OrderCodec.json(roster.members())
-                        : StatusText.members(roster, models) + StatusText.upgrades(roster));
+                        : StatusText.members(roster, models) + StatusText.upgrades(environment, roster));
         return CommandLine.ExitCode.OK;
     }
 }

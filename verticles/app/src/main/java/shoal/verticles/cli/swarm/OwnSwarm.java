@@ -9,40 +9,42 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.models.ModelEntry;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
-import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingScope;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.service.UserService;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
-record OwnSwarm(MachineStore machine) {
+record OwnSwarm(Environment environment, MachineStore machine) {
     /**
      * Ends its process, and notes the models to bring along. The swarm itself lasts until the new owner has admitted the machine.
      *
      * @param bring as the user has said it on the command line; null to ask
      */
     void giveWay(@Nullable Boolean bring, BufferedReader keyboard) throws IOException, InterruptedException {
-        if (Home.ofUser().directory() != null && UserService.ofSystem().isInstalledFor(machine.path())) {
+        if (environment.home().directory() != null
+                && UserService.ofSystem(environment).isInstalledFor(machine.path())) {
             throw new ProfileException("a service starts this machine's own swarm. Run shoal service uninstall,"
                     + " join, and then install it again.");
         }
         List<ModelEntry> models = machine.book().models().list().listed().stream()
                 .filter(entry -> entry.files() != null)
                 .toList();
-        boolean brings = !models.isEmpty() && (bring != null ? bring : ask(models, keyboard));
-        DownCommand.end(machine);
+        boolean brings = !models.isEmpty() && (bring != null ? bring : ask(environment, models, keyboard));
+        DownCommand.end(environment, machine);
         var change = new SwarmChange(machine.path());
         change.enter(machine.book().owner(), false);
         change.leaveBehind(models);
         if (brings) {
             change.bring();
         } else if (!models.isEmpty()) {
-            say("The new swarm does not get " + names(models)
-                    + ". A later start with shoal join --bring-models changes that.");
+            say(
+                    environment,
+                    "The new swarm does not get " + names(models)
+                            + ". A later start with shoal join --bring-models changes that.");
         }
     }
 
@@ -55,13 +57,16 @@ record OwnSwarm(MachineStore machine) {
         saved.write();
     }
 
-    private static boolean ask(List<ModelEntry> models, BufferedReader keyboard) throws IOException {
-        if (!Terminal.isInputTyped()) {
+    private static boolean ask(Environment environment, List<ModelEntry> models, BufferedReader keyboard)
+            throws IOException {
+        if (!Terminal.isInputTyped(environment)) {
             return false;
         }
-        say("This machine has " + names(models) + ". All members could use and copy what it brings along.");
-        System.out.print("Bring " + (models.size() == 1 ? "it" : "them") + " along? [y/N] ");
-        System.out.flush();
+        say(
+                environment,
+                "This machine has " + names(models) + ". All members could use and copy what it brings along.");
+        environment.out().print("Bring " + (models.size() == 1 ? "it" : "them") + " along? [y/N] ");
+        environment.out().flush();
         return keyboard.readLine() instanceof String line
                 && List.of("y", "yes").contains(line.strip().toLowerCase(Locale.ROOT));
     }
@@ -70,7 +75,7 @@ record OwnSwarm(MachineStore machine) {
         return models.stream().map(ModelEntry::name).collect(Collectors.joining(", "));
     }
 
-    private static void say(String line) {
-        System.out.println(TerminalSize.now().wrap(ErrorLine.printable(line)));
+    private static void say(Environment environment, String line) {
+        Terminal.printWrapped(environment, ErrorLine.printable(line));
     }
 }

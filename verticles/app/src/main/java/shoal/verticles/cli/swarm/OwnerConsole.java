@@ -21,6 +21,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.machine.ArrivingFile;
 import shoal.verticles.machine.OwnerMachine;
@@ -43,6 +44,7 @@ final class OwnerConsole {
 
     private static final Duration ARRIVAL_INTERVAL = Duration.ofSeconds(10);
 
+    private final Environment environment;
     private final OwnerMachine machine;
     private final SwarmBook book;
     private final SwarmView view;
@@ -58,7 +60,8 @@ final class OwnerConsole {
     private boolean hasStarted;
     private long waitsSinceNanos = System.nanoTime();
 
-    OwnerConsole(OwnerMachine machine, SwarmBook book, StatusLine out, boolean invites) {
+    OwnerConsole(Environment environment, OwnerMachine machine, SwarmBook book, StatusLine out, boolean invites) {
+        this.environment = environment;
         this.out = out;
         this.machine = machine;
         this.book = book;
@@ -74,7 +77,7 @@ final class OwnerConsole {
             try {
                 follow();
             } catch (IOException | InterruptedException failure) {
-                System.err.println("shoal: " + ErrorLine.of(failure));
+                environment.err().println("shoal: " + ErrorLine.of(failure));
             }
         });
     }
@@ -105,6 +108,7 @@ final class OwnerConsole {
         out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
         if (invites) {
             InvitationText.printFirst(
+                    environment,
                     new Administrator(book)
                             .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
                             .text(),

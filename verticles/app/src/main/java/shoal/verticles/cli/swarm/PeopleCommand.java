@@ -18,6 +18,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.PeopleDesk;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
@@ -94,6 +95,12 @@ public final class PeopleCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private CommandSpec spec;
 
+    private final Environment environment;
+
+    PeopleCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         requireFits(action.name().toLowerCase(Locale.ROOT));
@@ -106,14 +113,14 @@ public final class PeopleCommand implements Callable<Integer> {
                         ? machine.give(new Order.People())
                         : PeopleDesk.list(machine.book().people());
                 long now = machine.book().people().nowSeconds();
-                System.out.println(json ? OrderCodec.json(all.people()) : PeopleText.table(all.people(), now));
+                environment.println(json ? OrderCodec.json(all.people()) : PeopleText.table(all.people(), now));
             }
             case ADD -> {
                 Reply.AddedPerson added = machine.give(new Order.AddPerson(name, key, device, mayManage, limit));
                 if (json) {
-                    System.out.println(OrderCodec.json(added));
+                    environment.println(OrderCodec.json(added));
                 } else {
-                    PeopleText.printAdded(added);
+                    PeopleText.printAdded(environment, added);
                 }
             }
             case SET -> print(machine.give(new Order.SetPerson(name, mayManage, limit)), PeopleText::rights);
@@ -124,7 +131,8 @@ public final class PeopleCommand implements Callable<Integer> {
     }
 
     private <R extends Reply> void print(R reply, Function<R, String> text) {
-        System.out.println(json ? OrderCodec.json(reply) : TerminalSize.now().wrap(text.apply(reply)));
+        environment.println(
+                json ? OrderCodec.json(reply) : TerminalSize.now(environment).wrap(text.apply(reply)));
     }
 
     private void requireFits(String verb) {

@@ -11,6 +11,7 @@ import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalQr;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.order.Reply;
 
@@ -19,9 +20,9 @@ final class PeopleText {
     private PeopleText() {}
 
     /** The key or link is the one line of standard output, for scripts. In a terminal the QR code and all below it fit 24 rows. */
-    static void printAdded(Reply.AddedPerson added) {
-        TerminalSize size = TerminalSize.now();
-        PrintStream notes = TerminalSize.isTerminal() ? System.out : System.err;
+    static void printAdded(Environment environment, Reply.AddedPerson added) {
+        TerminalSize size = TerminalSize.now(environment);
+        PrintStream notes = TerminalSize.isTerminal(environment) ? environment.out() : environment.err();
         String name = added.person().name();
         String page = added.page();
         boolean isLocal = added.localOnly();
@@ -33,16 +34,16 @@ final class PeopleText {
         notes.println("  not encrypted  " + page);
         if (added.key() != null) {
             notes.println(size.wrap("This key is shown only once. OpenAI's clients want /v1 behind the address."));
-            System.out.println(added.key());
+            environment.println(added.key());
         } else {
             String link = Objects.requireNonNull(added.link());
-            boolean draws = TerminalSize.isTerminal() && !isLocal;
+            boolean draws = TerminalSize.isTerminal(environment) && !isLocal;
             if (draws) {
-                Terminal.control(System.out, TerminalQr.render(link));
+                Terminal.control(environment.out(), TerminalQr.render(link));
             }
             notes.println(size.wrap((draws ? "Scan this, or open" : "Open") + " the link on " + name
                     + "'s device. It works once, within " + PeopleKeys.LINK_LIFE.toHours() + " hours."));
-            System.out.println(link);
+            environment.println(link);
         }
         if (added.fingerprint() != null) {
             String fingerprint = added.fingerprint();

@@ -29,6 +29,7 @@ import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.cli.model.ContextOptions;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.config.JsonFault;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.ModelPreview;
@@ -45,7 +46,7 @@ import tools.jackson.databind.json.JsonMapper;
         mixinStandardHelpOptions = true)
 public final class PlanCommand implements Callable<Integer> {
     @Mixin
-    private final CoordinatorHttp door = new CoordinatorHttp();
+    private final CoordinatorHttp door;
 
     @Mixin
     private final ContextOptions context = new ContextOptions();
@@ -84,6 +85,13 @@ public final class PlanCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object for each plan, each on a line.")
     private boolean json;
 
+    private final Environment environment;
+
+    PlanCommand(Environment environment) {
+        this.environment = environment;
+        door = new CoordinatorHttp(environment);
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         Integer wish = sequences;
@@ -118,27 +126,27 @@ public final class PlanCommand implements Callable<Integer> {
                     + "name a running swarm with --at URL or --bootstrap HOST:PORT, or a model, as in "
                     + "shoal plan qwen3:8b.");
         }
-        var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+        var out = new PrintStream(environment.out(), true, StandardCharsets.UTF_8);
         for (JsonNode plan : plans) {
             if (json) {
                 out.println(JsonMapper.shared().writeValueAsString(plan));
             } else if (details) {
                 print(PlanText.withNames(plan), out);
             } else {
-                out.println(PlanText.of(PlanText.withNames(plan)));
+                out.println(PlanText.of(environment, PlanText.withNames(plan)));
             }
         }
         return CommandLine.ExitCode.OK;
     }
 
     private ModelPreview preview(String name) throws IOException {
-        return Models.preview(name, System.getenv(), door.store().findIfAny().orElse(null));
+        return Models.preview(name, environment, door.store().findIfAny().orElse(null));
     }
 
     private Map<String, Object> predict(String name, int wish) throws IOException {
         ModelPreview preview = preview(name);
         ModelNeeds needs = context.needs(preview.header());
-        SwarmCapacity swarm = Capacities.survey(door.store(), List.of(needs));
+        SwarmCapacity swarm = Capacities.survey(environment, door.store(), List.of(needs));
         try {
             return ImaginedSwarm.of(swarm, preview.header(), needs).plan(preview, wish, context);
         } catch (PlacementPlanner.NoPlacementException tooLarge) {
@@ -159,7 +167,7 @@ public final class PlanCommand implements Callable<Integer> {
             first.add(Endpoint.parse(address));
         }
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
-        try (var probe = new SwarmProbe(secret, "shoal " + Version.number())) {
+        try (var probe = new SwarmProbe(environment, secret, "shoal " + Version.number())) {
             var plans = new ArrayList<JsonNode>();
             for (String plan : probe.plans(first, wish)) {
                 plans.add(JsonMapper.shared().readTree(plan));

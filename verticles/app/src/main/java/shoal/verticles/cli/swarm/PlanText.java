@@ -10,17 +10,20 @@ import java.util.stream.Stream;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 
 /** Says in a few sentences which machines a plan uses, how fast that is, and why each of the others does not compute. */
 final class PlanText {
+    private final Environment environment;
     private final JsonNode plan;
     /** What is chosen in the end: the layers' placement, a way to place experts, or groups. */
     private final JsonNode chosen;
 
-    private PlanText(JsonNode plan) {
+    private PlanText(Environment environment, JsonNode plan) {
+        this.environment = environment;
         this.plan = plan;
         JsonNode mixture = plan.path("mixture");
         chosen = isTogether()
@@ -30,8 +33,8 @@ final class PlanText {
                         : plan;
     }
 
-    static String of(JsonNode plan) {
-        return new PlanText(plan).text();
+    static String of(Environment environment, JsonNode plan) {
+        return new PlanText(environment, plan).text();
     }
 
     /** Puts the machines' names in the place of their ids, wherever a plan has them. */
@@ -87,7 +90,7 @@ final class PlanText {
         double many = chosen.has("slowest_ms")
                 ? 1000 / Math.max(1e-6, chosen.path("slowest_ms").asDouble())
                 : one;
-        TerminalSize terminal = TerminalSize.now();
+        TerminalSize terminal = TerminalSize.now(environment);
         return Stream.of(
                                 plan.path("model").asString() + " has "
                                         + plan.path("layers").asInt() + " layers.",

@@ -19,6 +19,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.proof.ProofJson;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -43,9 +44,9 @@ final class ProofFile {
      * @return what the file proves, line by line
      * @throws MalformedException with the first thing that does not hold
      */
-    static List<String> check(Path file, @Nullable String modelName) throws IOException {
+    static List<String> check(Environment environment, Path file, @Nullable String modelName) throws IOException {
         List<JsonNode> proofs = read(file);
-        try (ProofModel model = modelName == null ? null : new ProofModel(modelName)) {
+        try (ProofModel model = modelName == null ? null : new ProofModel(environment, modelName)) {
             var checking = new ProofFile(file, model);
             for (JsonNode proof : proofs) {
                 checking.check(proof);

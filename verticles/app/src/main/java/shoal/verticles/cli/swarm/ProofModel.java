@@ -31,6 +31,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.SamplingState;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
 
 /** A model file on this machine, with which receipts and evidence are recomputed. */
@@ -40,8 +41,8 @@ final class ProofModel implements AutoCloseable {
     private final ModelFile file;
     private final Kernels kernels;
 
-    ProofModel(String name) throws IOException {
-        path = Models.resolve(name);
+    ProofModel(Environment environment, String name) throws IOException {
+        path = Models.resolve(name, environment);
         file = ModelFile.open(path);
         root = new FileHasher(BlockHashers.best()).hash(path).piecesRoot();
         kernels = KernelChoice.open(new KernelSettings(

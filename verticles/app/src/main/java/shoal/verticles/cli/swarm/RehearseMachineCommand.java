@@ -15,8 +15,10 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import shoal.codec.wire.Right;
+import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -33,14 +35,24 @@ public final class RehearseMachineCommand implements Callable<Integer> {
             {"model": "default", "messages": [{"role": "user", "content": "Hello"}], "stream": true,
              "max_tokens": 16, "options": {"num_predict": 16}}""";
 
+    private final Environment environment;
+
+    RehearseMachineCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Path directory = Files.createTempDirectory("shoal-rehearse-");
-        try (var owner =
-                new Machine(new UpCommand(), BundledModel.temporaryCopy().toString(), directory.resolve("up"))) {
+        Path directory = Files.createTempDirectory(environment.temporaryDirectory(), "shoal-rehearse-");
+        try (var owner = new Machine(
+                environment,
+                new UpCommand(environment),
+                BundledModel.temporaryCopy(environment).toString(),
+                directory.resolve("up"))) {
             owner.chat();
             Reply.Invitation invitation = owner.give(new Order.Invite(Right.COMPUTE, BOUND.toSeconds(), 1, null));
-            try (var member = new Machine(new JoinCommand(), invitation.code(), directory.resolve("join"))) {
+            try (var member = new Machine(
+                    environment, new JoinCommand(environment), invitation.code(), directory.resolve("join"))) {
                 member.chat();
             }
             return CommandLine.ExitCode.OK;
@@ -49,12 +61,13 @@ public final class RehearseMachineCommand implements Callable<Integer> {
         }
     }
 
-    private record Machine(Thread thread, Path store) implements AutoCloseable {
-        Machine(Callable<Integer> command, String argument, Path store) {
+    private record Machine(Environment environment, Thread thread, Path store) implements AutoCloseable {
+        Machine(Environment environment, Callable<Integer> command, String argument, Path store) {
             this(
+                    environment,
                     Thread.ofPlatform()
                             .daemon()
-                            .start(() -> new CommandLine(command)
+                            .start(() -> new CommandLine(command, new CommandFactory(environment))
                                     .setExecutionExceptionHandler((_, _, _) -> CommandLine.ExitCode.OK)
                                     .execute(
                                             argument,
@@ -70,7 +83,7 @@ public final class RehearseMachineCommand implements Callable<Integer> {
         <R extends Reply> R give(Order<R> order) throws IOException, InterruptedException {
             long end = System.nanoTime() + BOUND.toNanos();
             while (true) {
-                try (var orders = new Orders(store, "rehearsal")) {
+                try (var orders = new Orders(environment, store, "rehearsal")) {
                     orders.give(new Order.Started());
                     return orders.give(order);
                 } catch (IOException notYet) {

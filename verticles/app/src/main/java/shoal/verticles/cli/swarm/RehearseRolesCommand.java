@@ -16,6 +16,7 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.cli.files.DownloadRehearsal;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.store.ModelSplitter;
@@ -34,16 +35,22 @@ public final class RehearseRolesCommand implements Callable<Integer> {
     @CommandLine.Option(names = "--short-lived", description = "Start the JVM as the demo starts its roles.")
     private boolean shortLived; // Relaunch acts on it.
 
+    private final Environment environment;
+
+    RehearseRolesCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Path directory = Files.createTempDirectory("shoal-rehearse-");
-        try (var swarm = new LocalSwarm(directory, "shoal " + Version.number())) {
+        Path directory = Files.createTempDirectory(environment.temporaryDirectory(), "shoal-rehearse-");
+        try (var swarm = new LocalSwarm(environment, directory, "shoal " + Version.number())) {
             Path seeds = Files.createDirectories(directory.resolve("seeds"));
-            new ModelSplitter().split(BundledModel.temporaryCopy(), 2, seeds, "");
+            new ModelSplitter().split(BundledModel.temporaryCopy(environment), 2, seeds, "");
             start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + seeds);
             start(swarm, Role.NODE, "compute.device=cpu");
             ask(start(swarm, Role.COORDINATOR, "api.port=0"));
-            DownloadRehearsal.run(directory);
+            DownloadRehearsal.run(environment, directory);
             return CommandLine.ExitCode.OK;
         } finally {
             CommandPeer.delete(directory);

@@ -8,6 +8,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -27,16 +28,22 @@ public final class RemoveCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    RemoveCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException {
         MachineStore machine = store.find();
         Reply.Named answer = machine.give(new Order.Remove(member));
-        System.out.println(answer.name() + " is removed, and the invitation that it used is withdrawn.");
+        environment.println(answer.name() + " is removed, and the invitation that it used is withdrawn.");
         if (machine.book().roster().charter().isPrivate()
                 && SwarmBook.open(machine.path())
                         .filter(book -> !book.administration().hasOwner())
                         .isPresent()) {
-            System.out.println("A private swarm answers only through its owner. To go on: shoal up --successor");
+            environment.println("A private swarm answers only through its owner. To go on: shoal up --successor");
         }
         return CommandLine.ExitCode.OK;
     }

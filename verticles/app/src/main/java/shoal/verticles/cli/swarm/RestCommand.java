@@ -21,7 +21,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.client.OwnerClient;
 import shoal.verticles.config.DefaultStore;
-import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.RunningNote;
@@ -31,6 +31,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Pauses a node because the machine's owner needs it, or resumes it. */
 public abstract class RestCommand implements Callable<Integer> {
+    private final Environment environment;
     private final boolean rest;
 
     @Option(names = "--config", paramLabel = "FILE", description = "The node's profile, which names its store.")
@@ -55,7 +56,8 @@ public abstract class RestCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
-    RestCommand(boolean rest) {
+    RestCommand(Environment environment, boolean rest) {
+        this.environment = environment;
         this.rest = rest;
     }
 
@@ -67,7 +69,7 @@ public abstract class RestCommand implements Callable<Integer> {
         }
         MachineStore machine =
                 config == null && at == null && RunningNote.read(directory()).isEmpty()
-                        ? MachineStore.find(store, MachineStore.OWNER, MachineStore.MEMBER)
+                        ? MachineStore.find(environment, store, MachineStore.OWNER, MachineStore.MEMBER)
                                 .orElse(null)
                         : null;
         if (machine != null) {
@@ -83,6 +85,7 @@ public abstract class RestCommand implements Callable<Integer> {
         Path key = directory.resolve("identity.pem");
         Identity identity = Files.isReadable(key) ? Identity.loadOrCreate(key) : Identity.create();
         Frame.Rested answer = OwnerClient.rest(
+                environment,
                 target,
                 rest,
                 identity,
@@ -94,14 +97,14 @@ public abstract class RestCommand implements Callable<Integer> {
             line.put("node", target.toString());
             line.put("state", answer.availability().text());
             line.put("handed_over", answer.relieved());
-            System.out.println(JsonMapper.shared().writeValueAsString(line));
+            environment.println(JsonMapper.shared().writeValueAsString(line));
         } else if (!rest) {
-            System.out.println(who + " takes work again.");
+            environment.println(who + " takes work again.");
         } else if (answer.relieved()) {
-            System.out.println(who + " rests: others have its work, its files stay.");
+            environment.println(who + " rests: others have its work, its files stay.");
         }
         if (rest && !answer.relieved()) {
-            System.err.println(
+            environment.note(
                     "shoal: " + (machine == null ? "the node at " + target : who)
                             + " takes no new work, but no other node took its layers over within cluster.drainSeconds. Start another node, or wait and ask again.");
             return CommandLine.ExitCode.SOFTWARE;
@@ -112,7 +115,7 @@ public abstract class RestCommand implements Callable<Integer> {
     /** Only its own user may pause a machine, so a page's address can only be this one's. */
     private void requireOwnPage(String page) throws IOException {
         URI named = SwarmPage.parse(page);
-        MachineStore own = MachineStore.find(store, MachineStore.OWNER, MachineStore.MEMBER)
+        MachineStore own = MachineStore.find(environment, store, MachineStore.OWNER, MachineStore.MEMBER)
                 .orElse(null);
         InetAddress host = InetAddress.getByName(named.getHost());
         if (own == null
@@ -136,7 +139,7 @@ public abstract class RestCommand implements Callable<Integer> {
     }
 
     private Path directory() {
-        var reader = new ProfileReader();
+        var reader = environment.profileReader();
         if (config != null) {
             reader.file(config);
         }
@@ -163,16 +166,16 @@ public abstract class RestCommand implements Callable<Integer> {
             description = "Let this machine rest: others take its work over, and it keeps its files.",
             mixinStandardHelpOptions = true)
     public static final class Pause extends RestCommand {
-        Pause() {
-            super(true);
+        Pause(Environment environment) {
+            super(environment, true);
         }
     }
 
     /** {@code shoal resume} */
     @Command(name = "resume", description = "Let this machine take work again.", mixinStandardHelpOptions = true)
     public static final class Resume extends RestCommand {
-        Resume() {
-            super(false);
+        Resume(Environment environment) {
+            super(environment, false);
         }
     }
 }

@@ -8,6 +8,7 @@ import picocli.CommandLine.Mixin;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.Variables;
@@ -19,20 +20,31 @@ import shoal.verticles.machine.Variables;
         mixinStandardHelpOptions = true)
 public final class RestartCommand implements Callable<Integer> {
     @Mixin
-    private final SwarmStoreOption store = new SwarmStoreOption();
+    private final SwarmStoreOption store;
+
+    private final Environment environment;
+
+    RestartCommand(Environment environment) {
+        this.environment = environment;
+        store = new SwarmStoreOption(environment);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        return restart(store.find());
+        return restart(environment, store.find());
     }
 
     /** Settings that would keep the machine from starting do not end it. */
-    static int restart(MachineStore machine) throws IOException, InterruptedException {
+    static int restart(Environment environment, MachineStore machine) throws IOException, InterruptedException {
         machine.requireRunning();
         SavedSettings saved = SavedSettings.read(machine.path());
         new MachineSettings(
-                        machine.path(), "", "", reader -> Variables.ofProcess().applyAround(saved, reader))
+                        environment,
+                        machine.path(),
+                        "",
+                        "",
+                        reader -> new Variables(environment.variables()).applyAround(saved, reader))
                 .checkKeys();
-        return new Background(machine).restart() ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
+        return new Background(environment, machine).restart() ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
     }
 }

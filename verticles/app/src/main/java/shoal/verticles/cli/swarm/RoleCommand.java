@@ -17,10 +17,12 @@ import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.RoleProcess;
 
 /** Runs this machine in one role until it is told to end. Options are short names for keys of the profile. */
 public abstract class RoleCommand implements Callable<Integer> {
+    private final Environment environment;
     private final Role role;
 
     @Option(
@@ -77,7 +79,8 @@ public abstract class RoleCommand implements Callable<Integer> {
     @Option(names = "--exit-with-stdin", hidden = true)
     private boolean exitWithStandardInput;
 
-    RoleCommand(Role role) {
+    RoleCommand(Environment environment, Role role) {
+        this.environment = environment;
         this.role = role;
     }
 
@@ -94,18 +97,18 @@ public abstract class RoleCommand implements Callable<Integer> {
             throw new ProfileException("the profile's role is " + profile.role() + ", the command is " + role.text()
                     + ". Use one of them for both.");
         }
-        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
+        if (environment.log().askedLevel() == null) {
             ConsoleLog.setLevel(profile.log().level());
         }
         if (role == Role.NODE) {
             VectorModule.requireFor(profile.compute().kernels());
         }
-        new RoleProcess(profile, role, "shoal " + Version.number(), events).run(exitWithStandardInput);
+        new RoleProcess(environment, profile, role, "shoal " + Version.number(), events).run(exitWithStandardInput);
         return CommandLine.ExitCode.OK;
     }
 
     private Profile profile() {
-        var reader = new ProfileReader();
+        var reader = environment.profileReader();
         if (config != null) {
             reader.file(config);
         }
@@ -160,8 +163,8 @@ public abstract class RoleCommand implements Callable<Integer> {
                 description = "tracker.enabled: be a tracker too, and seed there to tabs and torrent clients.")
         private boolean tracker;
 
-        Rendezvous() {
-            super(Role.RENDEZVOUS);
+        Rendezvous(Environment environment) {
+            super(environment, Role.RENDEZVOUS);
         }
 
         @Override
@@ -235,8 +238,8 @@ public abstract class RoleCommand implements Callable<Integer> {
                 description = "torrent.webSeeds: web servers to fetch from as a last resort.")
         private List<String> webSeeds = List.of();
 
-        Node() {
-            super(Role.NODE);
+        Node(Environment environment) {
+            super(environment, Role.NODE);
         }
 
         @Override
@@ -300,8 +303,8 @@ public abstract class RoleCommand implements Callable<Integer> {
                 description = "coordinator.chatTemplate: a Jinja chat template, instead of the model's own.")
         private @Nullable String chatTemplate;
 
-        Coordinator() {
-            super(Role.COORDINATOR);
+        Coordinator(Environment environment) {
+            super(environment, Role.COORDINATOR);
         }
 
         @Override

@@ -14,6 +14,7 @@ import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Forecast;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.forecast.SwarmCapacity;
@@ -37,7 +38,14 @@ public final class SearchCommand implements Callable<Integer> {
     private boolean json;
 
     @Mixin
-    private final SwarmStoreOption store = new SwarmStoreOption();
+    private final SwarmStoreOption store;
+
+    private final Environment environment;
+
+    SearchCommand(Environment environment) {
+        this.environment = environment;
+        store = new SwarmStoreOption(environment);
+    }
 
     @Override
     public Integer call() throws IOException {
@@ -47,8 +55,8 @@ public final class SearchCommand implements Callable<Integer> {
             throw new IOException("no short name has '" + wanted + "'." + Catalogue.suggestion(wanted)
                     + " 'shoal search' lists all, and 'shoal plan hf.co/OWNER/REPO' tells of any other model.");
         }
-        SwarmCapacity swarm =
-                Capacities.survey(store, found.stream().map(ModelNeeds::of).toList());
+        SwarmCapacity swarm = Capacities.survey(
+                environment, store, found.stream().map(ModelNeeds::of).toList());
         ObjectNode report = JsonMapper.shared().createObjectNode();
         ArrayNode models = report.putArray("models");
         var rows = new ArrayList<List<String>>();
@@ -67,7 +75,7 @@ public final class SearchCommand implements Callable<Integer> {
                     forecast.where(),
                     entry.embeds() ? "for embeddings" : forecast.speed()));
         }
-        System.out.println(json ? report.putPOJO("absent", swarm.absent()).toString() : Columns.of(rows));
+        environment.println(json ? report.putPOJO("absent", swarm.absent()).toString() : Columns.of(rows));
         return CommandLine.ExitCode.OK;
     }
 }

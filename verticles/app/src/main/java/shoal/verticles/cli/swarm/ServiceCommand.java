@@ -9,12 +9,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParseResult;
+import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Variables;
 import shoal.verticles.service.UserService;
 
@@ -57,17 +59,23 @@ public final class ServiceCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    ServiceCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (action != Action.INSTALL && !options.isEmpty()) {
             throw new ProfileException("only shoal service install takes options of up or join.");
         }
-        UserService service = UserService.ofSystem();
+        UserService service = UserService.ofSystem(environment);
         if (action == Action.INSTALL) {
             return install(service, store.find());
         }
         if (!service.isInstalled()) {
-            System.out.println("No service is installed."
+            environment.println("No service is installed."
                     + (action == Action.STATUS ? " Install one with: shoal service install" : ""));
             return action == Action.STATUS ? NOT_RUNNING : CommandLine.ExitCode.OK;
         }
@@ -75,19 +83,19 @@ public final class ServiceCommand implements Callable<Integer> {
         boolean isOfMachine = machine != null && service.isInstalledFor(machine.path());
         if (action == Action.UNINSTALL) {
             if (machine != null && isOfMachine) {
-                DownCommand.end(machine);
+                DownCommand.end(environment, machine);
             }
             service.uninstall();
-            System.out.println("The service is removed. The swarm, its settings and its files are kept.");
+            environment.println("The service is removed. The swarm, its settings and its files are kept.");
             return CommandLine.ExitCode.OK;
         }
-        System.out.println("installed as " + service.file());
+        environment.println("installed as " + service.file());
         if (machine == null || !isOfMachine) {
-            System.out.println("It is for another store, which that file names. Pass it with --store DIR.");
+            environment.println("It is for another store, which that file names. Pass it with --store DIR.");
             return NOT_RUNNING;
         }
         boolean runs = machine.isRunning();
-        System.out.println("\"" + machine.swarmName() + "\" "
+        environment.println("\"" + machine.swarmName() + "\" "
                 + (runs
                         ? "runs."
                         : "does not run. shoal logs says why; start it with: shoal " + machine.command()
@@ -102,9 +110,9 @@ public final class ServiceCommand implements Callable<Integer> {
                     service.file() + " is there already, for another store. Remove it first: shoal service uninstall");
         }
         service.requireUsable();
-        DownCommand.end(machine);
-        var background = new Background(machine);
-        Variables variables = Variables.ofProcess();
+        DownCommand.end(environment, machine);
+        var background = new Background(environment, machine);
+        Variables variables = new Variables(environment.variables());
         Map<String, String> given = variables.forService();
         var said = new StringBuilder("The service is installed. ")
                 .append(service.install(background.command(options), given));
@@ -119,13 +127,15 @@ public final class ServiceCommand implements Callable<Integer> {
                     .append(
                             ", since a service's file is no place for secrets. For the hub's token, run: hf auth login");
         }
-        System.out.println(TerminalSize.now().wrap(said.toString()));
+        Terminal.printWrapped(environment, said.toString());
         return background.awaitStart(() -> true) ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
     }
 
     private void checkOptions(MachineStore machine) {
         try {
-            ParseResult parsed = new CommandLine(machine.book().isOwner() ? new UpCommand() : new JoinCommand())
+            ParseResult parsed = new CommandLine(
+                            machine.book().isOwner() ? UpCommand.class : JoinCommand.class,
+                            new CommandFactory(environment))
                     .parseArgs(options.toArray(String[]::new));
             if (!parsed.matchedPositionals().isEmpty()
                     || !parsed.matchedOptions().stream().allMatch(MachineOptions::holdsForOneRun)) {

@@ -10,6 +10,7 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmStoreOption;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
@@ -34,6 +35,12 @@ public final class StatusCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    private final Environment environment;
+
+    StatusCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         try (Orders orders = store.find().orders()) {
@@ -42,9 +49,10 @@ public final class StatusCommand implements Callable<Integer> {
                 Reply.Status status = orders.give(new Order.Status());
                 String text = json ? OrderCodec.json(status).toString() : StatusText.of(status);
                 if (!text.equals(shown)) {
-                    boolean redraws = watch && !json && TerminalSize.isTerminal();
-                    Terminal.control(System.out, redraws ? "\u001b[H\u001b[2J" : shown.isEmpty() || json ? "" : "\n");
-                    System.out.println(text);
+                    boolean redraws = watch && !json && TerminalSize.isTerminal(environment);
+                    Terminal.control(
+                            environment.out(), redraws ? "\u001b[H\u001b[2J" : shown.isEmpty() || json ? "" : "\n");
+                    environment.println(text);
                     shown = text;
                 }
                 if (!watch) {

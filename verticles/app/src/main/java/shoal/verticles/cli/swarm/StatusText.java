@@ -21,6 +21,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -233,7 +234,7 @@ final class StatusText {
     }
 
     /** To follow the members; empty if all can follow administrators. */
-    static String upgrades(Reply.Roster roster) {
+    static String upgrades(Environment environment, Reply.Roster roster) {
         String names = roster.members().stream()
                 .filter(Reply.Member::mustUpgrade)
                 .map(Reply.Member::name)
@@ -241,7 +242,7 @@ final class StatusText {
         return names.isEmpty()
                 ? ""
                 : "\n\n"
-                        + TerminalSize.now()
+                        + TerminalSize.now(environment)
                                 .wrap(ErrorLine.printable(
                                         "Administrators (shoal admin) need Shoal 0.4 or later on every machine. Upgrade and start: "
                                                 + names));

@@ -8,10 +8,10 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelList;
 import shoal.codec.people.People;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.RoleStores;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingScope;
@@ -24,14 +24,15 @@ import shoal.verticles.service.UserService;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Makes a member the owner of a new swarm, which has the name, the settings and the models of its old one. */
-record Successor(MachineStore member) {
+record Successor(Environment environment, MachineStore member) {
     void found() throws IOException, InterruptedException {
         requireOrphaned();
-        if (Home.ofUser().directory() != null && UserService.ofSystem().isInstalledFor(member.path())) {
+        if (environment.home().directory() != null
+                && UserService.ofSystem(environment).isInstalledFor(member.path())) {
             throw new ProfileException(
                     "a service starts this machine as a member. Run shoal service uninstall, found the successor, and then install it again.");
         }
-        DownCommand.end(member);
+        DownCommand.end(environment, member);
         RoleStores.migrate(member.path());
         SwarmBook old = SwarmBook.open(member.path()).orElseThrow();
         Charter charter = old.roster().charter();
@@ -60,13 +61,17 @@ record Successor(MachineStore member) {
                         0),
                 old.name());
         founded.people().change(_ -> people);
-        say("This machine now owns the successor of \"" + charter.name() + "\""
-                + (charter.isPrivate() ? ", which is private too" : "")
-                + ". The other members follow with the invitation below, and keep their files.");
+        say(
+                environment,
+                "This machine now owns the successor of \"" + charter.name() + "\""
+                        + (charter.isPrivate() ? ", which is private too" : "")
+                        + ". The other members follow with the invitation below, and keep their files.");
         listed.stream()
                 .filter(ModelEntry::withheld)
-                .forEach(entry -> say("The system prompt and parameters of " + entry.name()
-                        + " were on the old owner's machine alone. It runs without them."));
+                .forEach(entry -> say(
+                        environment,
+                        "The system prompt and parameters of " + entry.name()
+                                + " were on the old owner's machine alone. It runs without them."));
     }
 
     /** Only the owner coordinates a private swarm, so there no other administrator can help. */
@@ -85,7 +90,7 @@ record Successor(MachineStore member) {
         }
     }
 
-    private static void say(String line) {
-        System.out.println(TerminalSize.now().wrap(ErrorLine.printable(line)));
+    private static void say(Environment environment, String line) {
+        Terminal.printWrapped(environment, ErrorLine.printable(line));
     }
 }

@@ -30,6 +30,7 @@ import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.OwnerMachine;
@@ -107,6 +108,12 @@ public final class UpCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private ProjectorOptions projectorOptions;
 
+    private final Environment environment;
+
+    UpCommand(Environment environment) {
+        this.environment = environment;
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (!machineOptions.begin(MachineStore.OWNER)) {
@@ -127,7 +134,7 @@ public final class UpCommand implements Callable<Integer> {
             tried.requireFits(member.book().roster().charter().isPrivate(), "Leave --public out.");
             namedRelays(tried);
             remembered();
-            new Successor(member).found();
+            new Successor(environment, member).found();
             machineOptions.useStore(member.path());
         }
         if (!successor && machineOptions.membershipAlone() instanceof MachineStore member) {
@@ -142,7 +149,10 @@ public final class UpCommand implements Callable<Integer> {
         }
         if (before.isEmpty() && new SwarmChange(chosen.store()).hasHistory()) {
             MachineOptions.enter(
-                    chosen.store(), SwarmBook.machineKey(chosen.store()).nodeId(), true);
+                    environment,
+                    chosen.store(),
+                    SwarmBook.machineKey(chosen.store()).nodeId(),
+                    true);
         }
         @Nullable Charter earlier = before.map(
                         book -> book.administration().signedRoster().charter())
@@ -150,16 +160,21 @@ public final class UpCommand implements Callable<Integer> {
         boolean staysPrivate = isPrivate(earlier);
         chosen.requireFits(staysPrivate, "Leave --public out, or pass --no-private.");
         var access = new LinkAccess(
+                environment,
                 chosen.keys(),
                 staysPrivate ? "A private swarm uses no tracker, so fetch it first with shoal fetch --public." : null,
                 !staysPrivate);
         var models = new UpModels(
-                chosen, access, projectorOptions, chatTemplate == null ? null : TemplateFile.read(chatTemplate));
+                environment,
+                chosen,
+                access,
+                projectorOptions,
+                chatTemplate == null ? null : TemplateFile.read(chatTemplate));
         MachineSettings settings;
         SwarmBook book;
         try (SeedLinks seeds = names.isEmpty() ? models.again(earlier) : models.named(names)) {
             settings = access.isGranted() ? chosen.inPublic() : chosen;
-            MachineOptions.quiet();
+            MachineOptions.quiet(environment);
 
             RoleStores.migrate(settings.store());
             Charter charter = charter(settings, seeds, models.presets(), named, earlier);
@@ -180,10 +195,11 @@ public final class UpCommand implements Callable<Integer> {
             return ExitCodes.FAILURE;
         }
         if (!withoutInvitation) {
-            var machine = new MachineStore(settings.store(), book);
+            var machine = new MachineStore(environment, settings.store(), book);
             Reply.Invitation invitation = machine.give(
                     new Order.Invite(Right.COMPUTE, InviteCommand.VALID.toSeconds(), InviteCommand.USES, null));
             InvitationText.printFirst(
+                    environment,
                     invitation.code(),
                     book.roster().charter(),
                     Objects.toString(machine.give(new Order.Page()).ownPage(), ""));
@@ -201,26 +217,27 @@ public final class UpCommand implements Callable<Integer> {
     private void run(MachineSettings settings, SwarmBook book, SeedLinks seeds)
             throws IOException, InterruptedException {
         VectorModule.requireFor(settings.profile().compute().kernels());
-        MachineOptions.logByNames(book);
-        var out = new StatusLine();
+        MachineOptions.logByNames(environment, book);
+        var out = new StatusLine(environment);
         machineOptions.endOnSignal(() -> {
             out.show("");
-            System.err.println("\nThe swarm is kept: shoal up starts it again.");
+            environment.note("\nThe swarm is kept: shoal up starts it again.");
         });
         Charter charter = book.roster().charter();
         out.println("starting \"" + charter.name() + "\"" + (charter.isPrivate() ? ", a private swarm" : "") + " …");
         out.show(charter.models().isEmpty() ? "starting" : "opening " + String.join(", ", charter.models()));
-        try (var machine = new OwnerMachine(settings, book, new ModelOrigins(System.getenv())::restore)) {
+        try (var machine = new OwnerMachine(environment, settings, book, new ModelOrigins(environment)::restore)) {
             try {
                 machine.start(
                         seeds.folder(), seeds.projectors(), seeds.arriving(), seeds::arrived, !withoutPortMapping);
                 machine.tellTracker(line -> out.println(ErrorLine.printable(line)));
                 // An invitation is a secret, and a log is none.
-                new OwnerConsole(machine, book, out, !withoutInvitation && !machineOptions.isUnattended()).start();
+                new OwnerConsole(environment, machine, book, out, !withoutInvitation && !machineOptions.isUnattended())
+                        .start();
                 machine.run();
             } finally {
                 out.show("");
-                MachineOptions.silenceLog();
+                environment.log().silence();
             }
         }
     }

@@ -24,12 +24,14 @@ import shoal.verticles.cli.files.ModelArrival;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.ArrivingFile;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.membership.ModelBook;
 
 /** Finds the models of one {@code shoal up}. Of a link's model it fetches only the header, into the machine's store. */
 final class UpModels {
+    private final Environment environment;
     private final MachineSettings settings;
     private final LinkAccess access;
     private final ProjectorOptions projectorOptions;
@@ -42,10 +44,12 @@ final class UpModels {
 
     /** @param chatTemplate the Jinja text for the one model; null for none */
     UpModels(
+            Environment environment,
             MachineSettings settings,
             LinkAccess access,
             ProjectorOptions projectorOptions,
             @Nullable String chatTemplate) {
+        this.environment = environment;
         this.chatTemplate = chatTemplate;
         this.settings = settings;
         this.access = access;
@@ -63,7 +67,7 @@ final class UpModels {
         for (String name : names) {
             files.add(find(name));
             String file = seededName(files.getLast());
-            given.put(file, Models.ownPreset(name, System.getenv()).withNames(UpPresets.names(name, file)));
+            given.put(file, Models.ownPreset(name, environment).withNames(UpPresets.names(environment, name, file)));
             Path projector = projectorOptions.find(name, files.getLast());
             if (projector != null) {
                 projectors.put(files.getLast(), projector);
@@ -91,7 +95,7 @@ final class UpModels {
             String unfinished = Files.exists(link) ? null : SeedLinks.unfinished(settings.store(), name);
             if (unfinished == null && Files.notExists(link, LinkOption.NOFOLLOW_LINKS)) {
                 // A removal has taken the link, and a full disk has kept the list from saying so.
-                System.err.println(
+                environment.note(
                         "The swarm starts without " + name + ", which is gone. shoal up MODEL names it again.");
                 continue;
             }
@@ -152,7 +156,7 @@ final class UpModels {
     }
 
     private Path find(String name) throws IOException {
-        try (FoundModel model = Models.findUnattended(name, access, settings.files())) {
+        try (FoundModel model = Models.findUnattended(environment, name, access, settings.files())) {
             ModelArrival arrival = model.arrival();
             if (arrival != null) {
                 arriving.put(

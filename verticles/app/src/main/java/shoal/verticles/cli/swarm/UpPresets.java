@@ -9,6 +9,7 @@ import shoal.codec.base.ModelName;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelResolver;
 
 /** The presets of one {@code shoal up}, by the names of the models' files. */
@@ -16,8 +17,8 @@ final class UpPresets {
     private final Map<String, ModelPreset> presets = new HashMap<>();
 
     /** What others may know of the name that a model was given as. A link says nothing to people, so its file's name comes first. */
-    static List<String> names(String typed, String file) throws IOException {
-        boolean isPath = ModelResolver.isPath(typed);
+    static List<String> names(Environment environment, String typed, String file) throws IOException {
+        boolean isPath = ModelResolver.isPath(typed, environment::path);
         String shown = isPath ? ModelName.withoutFolders(typed) : ModelName.withoutSecrets(typed);
         if (shown.equals(file) || shown.matches("(\\.\\.?|~)?(:.*)?")) {
             return List.of();

@@ -25,6 +25,7 @@ import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.client.SwarmProbe;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.machine.Orders;
 import tools.jackson.databind.JsonNode;
@@ -48,7 +49,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private @Nullable String model;
 
     @Mixin
-    private final CoordinatorHttp door = new CoordinatorHttp();
+    private final CoordinatorHttp door;
 
     @Option(
             names = "--bootstrap",
@@ -68,6 +69,13 @@ public final class VerifyCommand implements Callable<Integer> {
 
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
+
+    private final Environment environment;
+
+    public VerifyCommand(Environment environment) {
+        this.environment = environment;
+        door = new CoordinatorHttp(environment);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
@@ -96,6 +104,7 @@ public final class VerifyCommand implements Callable<Integer> {
                 .orElse(null);
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
         try (var probe = new SwarmProbe(
+                environment,
                 secret,
                 "shoal " + Version.number(),
                 key -> own == null ? null : own.book().admission(key))) {
@@ -129,8 +138,8 @@ public final class VerifyCommand implements Callable<Integer> {
         if (door.isNamed()) {
             throw new IOException("FILE and --at exclude each other: a receipt is checked without a swarm.");
         }
-        List<String> lines = ProofFile.check(proof, model);
-        var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+        List<String> lines = ProofFile.check(environment, proof, model);
+        var out = new PrintStream(environment.out(), true, StandardCharsets.UTF_8);
         if (json) {
             out.println(JsonMapper.shared()
                     .createObjectNode()
@@ -144,7 +153,7 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     private void print(JsonNode proof, List<SwarmChecks.Row> rows, MachineNames names) {
-        var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+        var out = new PrintStream(environment.out(), true, StandardCharsets.UTF_8);
         long wrong = rows.stream().filter(row -> !row.ok()).count();
         if (json) {
             Map<String, Object> all = new LinkedHashMap<>();

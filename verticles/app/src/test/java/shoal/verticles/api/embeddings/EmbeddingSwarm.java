@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.stream.Stream;
 import shoal.codec.wire.Role;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.store.ModelSplitter;
@@ -39,7 +40,7 @@ final class EmbeddingSwarm implements AutoCloseable {
 
     EmbeddingSwarm(Path directory) {
         this.directory = directory;
-        swarm = new LocalSwarm(directory, "test");
+        swarm = new LocalSwarm(Environment.ofProcess(), directory, "test");
     }
 
     void serve(Path... models) throws Exception {

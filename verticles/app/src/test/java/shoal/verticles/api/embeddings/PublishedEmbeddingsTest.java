@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.web.HttpStatusException;
 import tools.jackson.databind.JsonNode;
@@ -81,7 +82,7 @@ class PublishedEmbeddingsTest {
 
     private static Path resolve(String name) throws IOException {
         try {
-            return Models.resolve("hf.co/" + name);
+            return Models.resolve("hf.co/" + name, Environment.ofProcess());
         } catch (IOException failure) {
             assumeFalse(
                     failure instanceof HubUnavailableException || failure.getCause() instanceof HttpStatusException,

@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import shoal.verticles.environment.Environment;
 
 class TransferProgressTest {
     private static final long GB = 1_000_000_000L;
@@ -34,7 +35,7 @@ class TransferProgressTest {
         PrintStream before = System.out;
         var lines = new PipedInputStream();
         System.setOut(new PrintStream(new PipedOutputStream(lines), true, StandardCharsets.UTF_8));
-        var progress = new TransferProgress(true);
+        var progress = new TransferProgress(Environment.ofProcess(), true);
         try (var reader = new BufferedReader(new InputStreamReader(lines, StandardCharsets.UTF_8))) {
             progress.tell("a", 1, 10, Map.of());
             String first = reader.readLine();

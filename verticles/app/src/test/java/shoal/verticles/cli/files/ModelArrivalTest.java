@@ -55,6 +55,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 
@@ -87,7 +88,7 @@ final class ModelArrivalTest {
         model = home.resolve("model.gguf");
         var recipe = new Recipe("test", Recipe.Family.LLAMA, 2, 256, 4, 2, 64, 256, 8192, 128, 1e4f, 0, 0, 0, tied);
         RandomModel.write(recipe, FileType.Q8_0, true, 1, model, _ -> {});
-        metainfo = TorrentCommand.hash(model);
+        metainfo = TorrentCommand.hash(Environment.ofProcess(), model);
     }
 
     private final class Seeder implements AutoCloseable {
@@ -96,7 +97,11 @@ final class ModelArrivalTest {
 
         Seeder(BitSet withheld) throws IOException {
             peer = CommandPeer.open(
-                    Files.createTempDirectory(home, "seeder"), new Endpoint("127.0.0.1", 0), null, List.of());
+                    Environment.ofProcess(),
+                    Files.createTempDirectory(home, "seeder"),
+                    new Endpoint("127.0.0.1", 0),
+                    null,
+                    List.of());
             peer.store.begin(metainfo);
             byte[] bytes = Files.readAllBytes(model);
             Pieces pieces = metainfo.pieces();
@@ -124,8 +129,13 @@ final class ModelArrivalTest {
     }
 
     private FoundModel find(String link, int stallSeconds) throws IOException {
-        var access = new LinkAccess(reader -> reader.set("torrent.stallSeconds=" + stallSeconds), null, false);
-        return Models.find(link, Map.of("HOME", home.toString(), "SHOAL_STORE", "~/store"), access, null);
+        var access = new LinkAccess(
+                Environment.ofProcess(), reader -> reader.set("torrent.stallSeconds=" + stallSeconds), null, false);
+        return Models.find(
+                link,
+                Environment.ofProcess().withVariables(Map.of("HOME", home.toString(), "SHOAL_STORE", "~/store")),
+                access,
+                null);
     }
 
     private record Answer(List<Integer> tokens, List<Float> logprobs) {}
@@ -220,7 +230,7 @@ final class ModelArrivalTest {
                 model,
                 Files.readString(model, StandardCharsets.ISO_8859_1).replace(right, wrong),
                 StandardCharsets.ISO_8859_1);
-        metainfo = TorrentCommand.hash(model);
+        metainfo = TorrentCommand.hash(Environment.ofProcess(), model);
         try (var seeder = new Seeder(new BitSet())) {
             String said = assertThrows(MalformedException.class, () -> find(seeder.link(), 100))
                     .getMessage();
@@ -266,10 +276,11 @@ final class ModelArrivalTest {
         make(false);
         Path secret = Files.writeString(home.resolve("secret"), "a secret of more than sixteen bytes");
         try (var seeder = new Seeder(unusedRows(List.of()));
-                CommandPeer node = CommandPeer.open(home.resolve("node"), null, secret, List.of())) {
-            Blocking.await(
-                    node.deploy(new PieceFetcherVerticle(node.endpoint, node.store, node.bus, node.profile, List.of())
-                            .alsoFrom(List.of(Links.read(seeder.link())))));
+                CommandPeer node =
+                        CommandPeer.open(Environment.ofProcess(), home.resolve("node"), null, secret, List.of())) {
+            Blocking.await(node.deploy(new PieceFetcherVerticle(
+                            Environment.ofProcess(), node.endpoint, node.store, node.bus, node.profile, List.of())
+                    .alsoFrom(List.of(Links.read(seeder.link(), Path::of)))));
             Function<Local.Part, io.vertx.core.Future<Local.FileFetched>> fetch = part -> node.bus.ask(
                     Addresses.FETCH, new Local.FetchFile(metainfo.piecesRoot(), metainfo.name(), List.of(), part));
             var begun = new Semaphore(0);

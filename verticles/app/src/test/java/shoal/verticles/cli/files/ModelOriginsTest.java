@@ -22,6 +22,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.hub.SmallCheckpoint;
 import shoal.verticles.pieces.CapturedLog;
@@ -34,12 +35,12 @@ class ModelOriginsTest {
 
     private final LocalHub hub = new LocalHub();
     private final byte[] bytes = new byte[300_000];
-    private Map<String, String> environment;
+    private Map<String, String> variables;
 
     @BeforeEach
     void pointAtTheLocalHub() {
         new SplittableRandom(1).nextBytes(bytes);
-        environment = Map.of(
+        variables = Map.of(
                 "HF_ENDPOINT", hub.endpoint(),
                 "HF_HOME", directory.resolve("hf").toString(),
                 "SHOAL_STORE", directory.resolve("store").toString());
@@ -53,14 +54,14 @@ class ModelOriginsTest {
     private void rotAndRestore(Path file) throws IOException {
         Metainfo metainfo = new FileHasher(BlockHasher.plain()).hash(file);
         Rot.at(file, Files.size(file) / 2);
-        new ModelOrigins(environment).restore(file, metainfo);
+        new ModelOrigins(environment()).restore(file, metainfo);
     }
 
     @Test
     void onlyTheDamagedPieceComesAgainFromTheHub() throws IOException {
         hub.files.put("m.gguf", bytes);
         hub.fault = exchange -> LocalHub.isDownload(exchange) && LocalHub.range(exchange, bytes);
-        Path file = Models.resolve("hf.co/" + LocalHub.REPOSITORY, environment);
+        Path file = Models.resolve("hf.co/" + LocalHub.REPOSITORY, environment());
         hub.requests.clear();
 
         rotAndRestore(file);
@@ -76,7 +77,7 @@ class ModelOriginsTest {
     @ValueSource(strings = {"", ":Q8_0"})
     void aConversionIsMadeAgain(String type) throws IOException {
         hub.files.putAll(SmallCheckpoint.files(1));
-        Path file = Models.resolve("hf.co/" + LocalHub.REPOSITORY + type, environment);
+        Path file = Models.resolve("hf.co/" + LocalHub.REPOSITORY + type, environment());
         byte[] converted = Files.readAllBytes(file);
 
         rotAndRestore(file);
@@ -91,7 +92,7 @@ class ModelOriginsTest {
         hub.files.put("generation_config.json", "{\"temperature\": 0.6}".getBytes(StandardCharsets.UTF_8));
         hub.files.put("additional_chat_templates/tool_use.jinja", "tools".getBytes(StandardCharsets.UTF_8));
         String name = "hf.co/" + LocalHub.REPOSITORY;
-        Path file = Models.resolve(name, environment);
+        Path file = Models.resolve(name, environment());
         Path first = Files.move(file.getParent(), file.getParent().resolveSibling("original-fff96c4b5d5d24e4"))
                 .resolve(file.getFileName());
         Path source = Path.of(Files.readString(first.resolveSibling(".source")));
@@ -109,11 +110,11 @@ class ModelOriginsTest {
         for (String part : weights) {
             Files.move(source.resolve(part), away.resolve(part));
         }
-        assertEquals(first, Models.resolve(name, environment));
+        assertEquals(first, Models.resolve(name, environment()));
         for (String part : weights) {
             Files.move(away.resolve(part), source.resolve(part));
         }
-        assertEquals(file, Models.resolve(name, environment));
+        assertEquals(file, Models.resolve(name, environment()));
         try (ModelFile renewed = ModelFile.open(file)) {
             assertEquals("tools", renewed.header().text("tokenizer.chat_template.tool_use"));
         }
@@ -126,7 +127,7 @@ class ModelOriginsTest {
                 var log = new CapturedLog()) {
             System.arraycopy(new byte[] {'G', 'G', 'U', 'F'}, 0, bytes, 0, 4);
             server.fault = exchange -> LocalHub.range(exchange, bytes);
-            Path file = Models.resolve(server.endpoint() + "/m.bin", environment);
+            Path file = Models.resolve(server.endpoint() + "/m.bin", environment());
             rotAndRestore(file);
             assertArrayEquals(bytes, Files.readAllBytes(file));
 
@@ -146,5 +147,9 @@ class ModelOriginsTest {
         bytes[bytes.length / 2] ^= -1;
         assertArrayEquals(bytes, Files.readAllBytes(file));
         assertEquals(List.of(), hub.requests);
+    }
+
+    private Environment environment() {
+        return Environment.ofProcess().withVariables(variables);
     }
 }

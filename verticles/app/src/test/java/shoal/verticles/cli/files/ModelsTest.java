@@ -28,6 +28,7 @@ import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.OllamaFolder;
 import shoal.verticles.cli.Program;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.hub.LibraryModel;
 import shoal.verticles.hub.ModelLibraries;
@@ -43,11 +44,11 @@ final class ModelsTest {
     @TempDir
     private Path home;
 
-    private final Map<String, String> environment = new HashMap<>();
+    private final Map<String, String> variables = new HashMap<>();
 
     @BeforeEach
     void useAnEmptyHome() {
-        environment.putAll(Map.of("HOME", home.toString(), "SHOAL_STORE", "~/store", "HF_HUB_OFFLINE", "1"));
+        variables.putAll(Map.of("HOME", home.toString(), "SHOAL_STORE", "~/store", "HF_HUB_OFFLINE", "1"));
     }
 
     @ParameterizedTest
@@ -63,12 +64,12 @@ final class ModelsTest {
         "HF_HOME, there/hub/models--who--repo/snapshots/c/q8/m.gguf, hf.co/who/repo@c:q8/m.gguf"
     })
     void aListedNameIsTheFileWhereItLies(String variable, String path, String name) throws IOException {
-        environment.put(variable, home.resolve("there").toString());
+        variables.put(variable, home.resolve("there").toString());
         Path file = write(path, "GGUF");
         write(path + ".downloadInProgress", "GGUF");
         write(path + "-00001-of-00002.gguf", "GGUF");
         assertEquals(List.of(name), listed().stream().map(LibraryModel::name).toList());
-        assertTrue(Files.isSameFile(file, Models.resolve(name, environment)));
+        assertTrue(Files.isSameFile(file, Models.resolve(name, environment())));
     }
 
     @Test
@@ -85,28 +86,29 @@ final class ModelsTest {
         String address = "http://127.0.0.1:" + server.getAddress().getPort() + "/m.gguf";
         Path file;
         try {
-            file = Models.resolve(address, environment);
+            file = Models.resolve(address, environment());
             String said = assertThrows(
-                            IOException.class, () -> Models.resolve(address.replace("/m.", "/other."), environment))
+                            IOException.class, () -> Models.resolve(address.replace("/m.", "/other."), environment()))
                     .getMessage();
             assertTrue(said.contains("404"), said);
         } finally {
             server.stop(0);
         }
         assertArrayEquals(model, Files.readAllBytes(file));
-        assertEquals(file, Models.resolve(" <" + address + ">", environment));
+        assertEquals(file, Models.resolve(" <" + address + ">", environment()));
     }
 
     @Test
     void followsLmStudiosPointerAndSettings() throws IOException {
         write(".lmstudio-home-pointer", home.resolve("moved") + "\r\n");
         write("moved/settings.json", "\uFEFF{\"downloadsFolder\": \"~/my models\"}");
-        assertTrue(Files.isSameFile(write("my models/a/b/m.gguf", "GGUF"), Models.resolve("a/b/m.gguf", environment)));
+        assertTrue(
+                Files.isSameFile(write("my models/a/b/m.gguf", "GGUF"), Models.resolve("a/b/m.gguf", environment())));
     }
 
     @Test
     void knowsOllamasBlobsByTheirNames() throws IOException {
-        environment.put("OLLAMA_MODELS", "~/o");
+        variables.put("OLLAMA_MODELS", "~/o");
         Path blob = write("o/blobs/sha256-" + WEIGHTS, "GGUF");
         Path projector = write("o/blobs/sha256-" + PROJECTOR, "GGUF");
         String manifest = """
@@ -125,9 +127,9 @@ final class ModelsTest {
         assertEquals(projector.toRealPath(), listed().getLast().projector());
         for (String name :
                 List.of("small", "Small:latest", "registry.ollama.ai/library/small", "hf.co/who/repo:q8_0")) {
-            assertTrue(Files.isSameFile(blob, Models.resolve(name, environment)), name);
+            assertTrue(Files.isSameFile(blob, Models.resolve(name, environment())), name);
         }
-        assertTrue(Models.resolve("small", environment).endsWith("small.gguf"));
+        assertTrue(Models.resolve("small", environment()).endsWith("small.gguf"));
         assertRefused("unfinished:8b", "ollama pull unfinished:8b");
         assertRefused("tuned:8b", "LoRA adapter");
         write(
@@ -137,14 +139,14 @@ final class ModelsTest {
     }
 
     private void assertRefused(String name, String cause) {
-        String said = assertThrows(MalformedException.class, () -> Models.resolve(name, environment))
+        String said = assertThrows(MalformedException.class, () -> Models.resolve(name, environment()))
                 .getMessage();
         assertTrue(said.contains(cause), said);
     }
 
     @Test
     void aModelfileAppliesOrIsSaidNotTo() throws IOException {
-        environment.put("OLLAMA_MODELS", "~/o");
+        variables.put("OLLAMA_MODELS", "~/o");
         OllamaFolder.add(
                 home.resolve("o"),
                 "butler/latest",
@@ -160,7 +162,7 @@ final class ModelsTest {
                         "params",
                         "{\"temperature\":0.5,\"stop\":[\"User:\",\"\"],\"num_gpu\":3,\"mirostat\":1}"));
         var notes = new ArrayList<String>();
-        var resolver = new ModelResolver(environment, new ResolveListener() {
+        var resolver = new ModelResolver(variables, new ResolveListener() {
             @Override
             public void note(String line) {
                 notes.add(line);
@@ -191,37 +193,37 @@ final class ModelsTest {
     void aMagnetLinkIsFetchedOnceAndThenHasAName(boolean fromPeer) throws IOException {
         String link;
         Path fetched;
-        try (CommandPeer seeder =
-                CommandPeer.open(home.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
+        try (CommandPeer seeder = CommandPeer.open(
+                Environment.ofProcess(), home.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             link = new MagnetLink(seeder.store.adopt(Program.MODEL).metainfo().infoHash(), null, List.of()).toString();
             var web = new FileServerVerticle(seeder.store, seeder.bus, seeder.profile.upload(), "127.0.0.1", 0);
             Blocking.await(
                     seeder.deploy(new PieceServerVerticle(seeder.endpoint, seeder.store, seeder.bus, seeder.profile)));
             Blocking.await(seeder.deploy(web));
             link += fromPeer ? "&x.pe=" + seeder.endpoint.bound() : "&ws=http://127.0.0.1:" + web.port() + "/files/";
-            fetched = Models.resolve(link, environment);
+            fetched = Models.resolve(link, environment());
         }
         assertEquals(-1, Files.mismatch(Program.MODEL, fetched));
         String digits = MagnetLink.parse(link).infoHash().toHex().substring(0, 16);
         for (String name : List.of(link, "stories-q8_0.gguf", digits)) {
-            assertEquals(fetched, Models.resolve(name, environment));
+            assertEquals(fetched, Models.resolve(name, environment()));
         }
     }
 
     @Test
     void aMagnetLinkNeedsNoPeerForWhatAnotherProgramHas() throws IOException {
-        Metainfo model = TorrentCommand.hash(Program.MODEL);
+        Metainfo model = TorrentCommand.hash(Environment.ofProcess(), Program.MODEL);
         String link = new MagnetLink(model.infoHash(), model.name(), List.of()).toString();
         Path copy = Files.copy(
                 Program.MODEL,
                 Files.createDirectories(home.resolve(".cache/llama.cpp")).resolve("x.gguf"));
-        assertTrue(Files.isSameFile(copy, Models.resolve(link, environment)));
+        assertTrue(Files.isSameFile(copy, Models.resolve(link, environment())));
     }
 
     /** A machine that runs the tests may have Ollama's service installed. */
     private List<LibraryModel> listed() throws IOException {
         Path real = home.toRealPath();
-        return new ModelLibraries(environment)
+        return new ModelLibraries(variables)
                 .models().stream()
                         .filter(model -> model.path().startsWith(real))
                         .toList();
@@ -230,5 +232,9 @@ final class ModelsTest {
     private Path write(String path, String text) throws IOException {
         Files.createDirectories(home.resolve(path).getParent());
         return Files.writeString(home.resolve(path), text);
+    }
+
+    private Environment environment() {
+        return Environment.ofProcess().withVariables(variables);
     }
 }

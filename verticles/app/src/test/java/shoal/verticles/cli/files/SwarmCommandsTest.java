@@ -46,6 +46,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.cli.Main;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.disk.WrittenFiles;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -74,7 +75,7 @@ class SwarmCommandsTest {
         new Random(11).nextBytes(bytes);
         System.arraycopy("GGUF".getBytes(StandardCharsets.US_ASCII), 0, bytes, 0, 4);
         file = Files.write(Files.createDirectory(directory.resolve("www")).resolve("model.gguf"), bytes);
-        metainfo = TorrentCommand.hash(file);
+        metainfo = TorrentCommand.hash(Environment.ofProcess(), file);
     }
 
     @AfterEach
@@ -84,8 +85,12 @@ class SwarmCommandsTest {
     }
 
     private CommandPeer seeder(String... settings) throws IOException {
-        CommandPeer peer =
-                CommandPeer.open(directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of(settings));
+        CommandPeer peer = CommandPeer.open(
+                Environment.ofProcess(),
+                directory.resolve("seeder"),
+                new Endpoint("127.0.0.1", 0),
+                null,
+                List.of(settings));
         peer.store.adopt(file);
         Blocking.await(
                 peer.vertx.deployVerticle(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile)));
@@ -99,7 +104,7 @@ class SwarmCommandsTest {
     private JsonNode run(String... arguments) {
         out.reset();
         err.reset();
-        assertEquals(0, Main.run(arguments), () -> err.toString(StandardCharsets.UTF_8));
+        assertEquals(0, Main.run(Environment.ofProcess(), arguments), () -> err.toString(StandardCharsets.UTF_8));
         return JsonMapper.shared()
                 .readTree(out.toString(StandardCharsets.UTF_8).lines().toList().getLast());
     }
@@ -113,7 +118,7 @@ class SwarmCommandsTest {
 
     private void refused(String text, String... arguments) {
         err.reset();
-        assertTrue(Main.run(arguments) > 0);
+        assertTrue(Main.run(Environment.ofProcess(), arguments) > 0);
         List<String> lines = err.toString(StandardCharsets.UTF_8)
                 .lines()
                 .filter(line -> line.startsWith("shoal: "))
@@ -178,8 +183,8 @@ class SwarmCommandsTest {
     @Test
     void theSameBytesAreFetchedByEachOfTheirNames() throws Exception {
         Path link = Files.createSymbolicLink(directory.resolve("link.gguf"), file);
-        try (CommandPeer peer =
-                CommandPeer.open(directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
+        try (CommandPeer peer = CommandPeer.open(
+                Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             Blocking.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(file, link))));
             FileServerVerticle web = httpServer(peer);
@@ -187,7 +192,7 @@ class SwarmCommandsTest {
             String address = peer.endpoint.bound().toString();
             for (Path one : List.of(file, link)) {
                 String name = one.getFileName().toString();
-                Metainfo described = TorrentCommand.hash(one);
+                Metainfo described = TorrentCommand.hash(Environment.ofProcess(), one);
                 for (String what : List.of(name, described.infoHash().toHex())) {
                     JsonNode fetched = fetch(name + what.length(), what, "--from", address, "--stall-seconds", "5");
                     assertEquals(bytes.length, bytes(fetched, "peers"));
@@ -203,8 +208,8 @@ class SwarmCommandsTest {
     void aCopyIsSeededWhenTheFirstOneGoes() throws Exception {
         seeder().close();
         Path copy = Files.copy(file, directory.resolve("copy.gguf"));
-        try (CommandPeer peer =
-                CommandPeer.open(directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
+        try (CommandPeer peer = CommandPeer.open(
+                Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             Blocking.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(copy))));
             var told = new LinkedBlockingQueue<Local.FileStored>();
@@ -272,8 +277,8 @@ class SwarmCommandsTest {
 
     @Test
     void aSeededFileThatChangesIsSeededUnderItsNewHashAndADeletedOneNoMore() throws Exception {
-        try (CommandPeer peer =
-                CommandPeer.open(directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
+        try (CommandPeer peer = CommandPeer.open(
+                Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             peer.store.adopt(file);
             var told = new LinkedBlockingQueue<Object>();
             peer.bus.listen(Addresses.FILE_SEEDED, told::add);
@@ -285,7 +290,7 @@ class SwarmCommandsTest {
             other[7] ^= 1;
             Path written = Files.write(directory.resolve("written"), other);
             Files.move(written, file, StandardCopyOption.REPLACE_EXISTING);
-            Metainfo now = TorrentCommand.hash(file);
+            Metainfo now = TorrentCommand.hash(Environment.ofProcess(), file);
             assertEquals(new Local.Withdraw(metainfo.piecesRoot()), told.poll(20, TimeUnit.SECONDS));
             assertEquals(
                     new Local.FileStored(now.piecesRoot(), now.infoHash().hash(), "model.gguf", other.length),
@@ -397,7 +402,7 @@ class SwarmCommandsTest {
         try {
             String address = "127.0.0.1:" + breaking.getAddress().getPort() + "/dir/model.gguf";
             refused("answers 404", "fetch", "http://me:secret@" + address + "?key=secret", "--out", out);
-            assertEquals(0, Main.run(new String[] {"ls", "--store", out}));
+            assertEquals(0, Main.run(Environment.ofProcess(), new String[] {"ls", "--store", out}));
             assertTrue(this.out
                     .toString(StandardCharsets.UTF_8)
                     .contains("shoal ls --store " + Path.of(out).toRealPath()));
@@ -534,7 +539,8 @@ class SwarmCommandsTest {
         Path two = Files.copy(file, directory.resolve("two.gguf"));
         Path three = Files.copy(file, directory.resolve("three.gguf"));
         Path hidden = Files.copy(file, directory.resolve(".hidden.gguf"));
-        try (CommandPeer rendezvous = CommandPeer.open(directory.resolve("rendezvous"), here, null, settings)) {
+        try (CommandPeer rendezvous =
+                CommandPeer.open(Environment.ofProcess(), directory.resolve("rendezvous"), here, null, settings)) {
             Blocking.await(rendezvous.vertx.deployVerticle(new PieceServerVerticle(
                     rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
             Blocking.await(rendezvous.vertx.deployVerticle(
@@ -553,7 +559,8 @@ class SwarmCommandsTest {
             push[push.length - 1] = hidden.toString();
             refused("'.hidden.gguf' is no name for a file to seed; it must not begin with a dot", push);
         }
-        try (CommandPeer again = CommandPeer.open(directory.resolve("rendezvous"), here, null, settings)) {
+        try (CommandPeer again =
+                CommandPeer.open(Environment.ofProcess(), directory.resolve("rendezvous"), here, null, settings)) {
             assertEquals(
                     List.of("two.gguf"),
                     again.store.list().stream()
@@ -566,13 +573,16 @@ class SwarmCommandsTest {
     void aPushIsAllowedByKeyResumedAndRenamed() throws Exception {
         Path key = directory.resolve("me/identity.pem");
         out.reset();
-        assertEquals(0, Main.run(new String[] {"push", "--identity", key.toString(), "--show-key"}));
+        assertEquals(
+                0,
+                Main.run(Environment.ofProcess(), new String[] {"push", "--identity", key.toString(), "--show-key"}));
         String id = out.toString(StandardCharsets.UTF_8).strip();
         assertEquals(Identity.loadOrCreate(key).nodeId().toHex(), id);
         Path seeds = directory.resolve("seeds");
         Path shard = Files.write(directory.resolve("shard-v2-3.gguf"), bytes);
         Path second = Files.write(directory.resolve("other.gguf"), Arrays.copyOf(bytes, 70_000));
         try (CommandPeer rendezvous = CommandPeer.open(
+                Environment.ofProcess(),
                 directory.resolve("rendezvous"),
                 new Endpoint("127.0.0.1", 0),
                 null,
@@ -582,6 +592,7 @@ class SwarmCommandsTest {
             Blocking.await(rendezvous.vertx.deployVerticle(
                     new PushVerticle(rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
             rendezvous.store.begin(TorrentCommand.hash(
+                    Environment.ofProcess(),
                     Files.copy(shard, directory.resolve("shard-3.gguf")))); // an earlier push has left three pieces
             for (int piece = 2; piece < 5; piece++) {
                 rendezvous.store.write(
@@ -679,7 +690,7 @@ class SwarmCommandsTest {
             store.scan(store.shardsDirectory(), (path, failure) -> fail(path + ": " + failure));
         }
         out.reset();
-        assertEquals(0, Main.run(new String[] {"ls", "--store", directory.toString()}));
+        assertEquals(0, Main.run(Environment.ofProcess(), new String[] {"ls", "--store", directory.toString()}));
         String said = out.toString(StandardCharsets.UTF_8);
         assertTrue(said.startsWith("layers.gguf") && said.contains("1 file, "), said);
         assertTrue(said.contains("shoal ls --store " + root.toRealPath() + System.lineSeparator()), said);

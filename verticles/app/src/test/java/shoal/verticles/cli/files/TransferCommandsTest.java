@@ -21,6 +21,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.cli.Main;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 
 /** The commands that move files, as a user calls them. */
@@ -53,7 +54,7 @@ class TransferCommandsTest {
             bytes[i] = (byte) (i * 131 + (i >> 9));
         }
         Path file = Files.write(directory.resolve("model-196609.gguf"), bytes);
-        assertEquals(0, Main.run(new String[] {"torrent", "--v2", file.toString()}));
+        assertEquals(0, Main.run(Environment.ofProcess(), new String[] {"torrent", "--v2", file.toString()}));
         assertTrue(printed().contains("84be5a25763c177a66ce94c96b6e0dd42208f87b220ac1997bcb9bc531452db1"), printed());
         assertTrue(printed().contains("03b3cd8977b2b72ba5d54e16713dbd418857686ba2a8e928e93386619aa8f171"), printed());
         assertTrue(
@@ -66,27 +67,29 @@ class TransferCommandsTest {
                 "84be5a25763c177a66ce94c96b6e0dd42208f87b220ac1997bcb9bc531452db1",
                 written.infoHash().toHex());
 
-        assertEquals(0, Main.run(new String[] {"torrent", file.toString()}));
+        assertEquals(0, Main.run(Environment.ofProcess(), new String[] {"torrent", file.toString()}));
         assertTrue(
                 printed()
                         .contains(
                                 "magnet:?xt=urn:btih:54d7924656d26c1b1a4712e3a5646ef4bb5610ec&xt=urn:btmh:12205761609441429de481b9cea323c6b167eac96338ac905a181477f5b482fd3b75"
                                         + "&dn=model-196609.gguf&xl=196609&x.shoal=" + written.infoHash()),
                 printed());
-        assertEquals(0, Main.run(new String[] {"torrent", "--v1", file.toString()}));
+        assertEquals(0, Main.run(Environment.ofProcess(), new String[] {"torrent", "--v1", file.toString()}));
         assertTrue(printed().contains("magnet:?xt=urn:btih:80ec4b65e404504d10ac19908ebf424c0c0d011c&dn="), printed());
         String[] verify = {"verify-file", file.toString(), "--torrent", file + ".torrent"};
-        assertEquals(0, Main.run(verify));
+        assertEquals(0, Main.run(Environment.ofProcess(), verify));
         bytes[70_000]++;
         Files.write(file, bytes);
-        assertEquals(1, Main.run(verify));
+        assertEquals(1, Main.run(Environment.ofProcess(), verify));
     }
 
     @Test
     void torrentIsWrittenIntoAFolderThatIsThere() throws IOException {
         Path file = Files.write(directory.resolve("model.gguf"), new byte[5]);
         Path folder = Files.createDirectory(directory.resolve("folder"));
-        assertEquals(0, Main.run(new String[] {"torrent", file.toString(), "--out", folder.toString()}));
+        assertEquals(0, Main.run(Environment.ofProcess(), new String[] {
+            "torrent", file.toString(), "--out", folder.toString()
+        }));
         assertTrue(Files.isRegularFile(folder.resolve("model.gguf.torrent")), printed());
     }
 
@@ -112,8 +115,8 @@ class TransferCommandsTest {
         Path file = Files.write(directory.resolve("shard-0.gguf"), bytes);
         Path elsewhere = Files.createDirectory(directory.resolve("elsewhere"));
         Files.write(elsewhere.resolve("another name.gguf"), bytes);
-        try (CommandPeer seeder =
-                CommandPeer.open(directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
+        try (CommandPeer seeder = CommandPeer.open(
+                Environment.ofProcess(), directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             Metainfo metainfo = seeder.store.adopt(file).metainfo();
             Blocking.await(seeder.vertx.deployVerticle(
                     new PieceServerVerticle(seeder.endpoint, seeder.store, seeder.bus, seeder.profile)));
@@ -182,7 +185,8 @@ class TransferCommandsTest {
         out.reset();
         var all = new java.util.ArrayList<>(List.of(arguments));
         all.addAll(List.of("--json", "--out", directory.resolve(to).toString()));
-        assertEquals(0, Main.run(all.toArray(String[]::new)), err.toString(StandardCharsets.UTF_8));
+        assertEquals(
+                0, Main.run(Environment.ofProcess(), all.toArray(String[]::new)), err.toString(StandardCharsets.UTF_8));
         String last = printed().lines().toList().getLast();
         String expected = "{\"bytes\":{\"rendezvous\":0,\"peers\":" + (bytes.length - local) + ",\"http\":0,\"local\":"
                 + local + "},\"seconds\":";
@@ -197,7 +201,7 @@ class TransferCommandsTest {
 
     private void refused(String text, String... arguments) {
         err.reset();
-        assertTrue(Main.run(arguments) > 0);
+        assertTrue(Main.run(Environment.ofProcess(), arguments) > 0);
         String said = err.toString(StandardCharsets.UTF_8);
         List<String> lines =
                 said.lines().filter(line -> line.startsWith("shoal: ")).toList();

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.metainfo.Pieces;
 import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.web.Tokens;
 import shoal.verticles.web.WebClient;
 
@@ -39,7 +40,13 @@ class WebDownloadTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
-            var download = new WebDownload(address, directory, directory, 0, new TransferProgress(true));
+            var download = new WebDownload(
+                    Environment.ofProcess(),
+                    address,
+                    directory,
+                    directory,
+                    0,
+                    new TransferProgress(Environment.ofProcess(), true));
             var refused = assertThrows(IOException.class, () -> download.run(CLIENT));
             assertTrue(
                     String.valueOf(refused.getMessage()).startsWith("model.gguf needs 17592 GB in "),
@@ -63,7 +70,14 @@ class WebDownloadTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
-            new WebDownload(address, directory, directory, 0, new TransferProgress(true)).run(CLIENT, _ -> {});
+            new WebDownload(
+                            Environment.ofProcess(),
+                            address,
+                            directory,
+                            directory,
+                            0,
+                            new TransferProgress(Environment.ofProcess(), true))
+                    .run(CLIENT, _ -> {});
             assertNull(upgrade.get());
         } finally {
             server.stop(0);
@@ -103,11 +117,12 @@ class WebDownloadTest {
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
             Path place = directory.resolve("model.gguf");
-            var progress = new TransferProgress(true);
+            var progress = new TransferProgress(Environment.ofProcess(), true);
             assertThrows(
                     IOException.class,
-                    () -> new WebDownload(address, directory, directory, 0, progress).run(CLIENT, _ -> {}));
-            new WebDownload(address, directory, directory, 0, progress).run(CLIENT, _ -> {});
+                    () -> new WebDownload(Environment.ofProcess(), address, directory, directory, 0, progress)
+                            .run(CLIENT, _ -> {}));
+            new WebDownload(Environment.ofProcess(), address, directory, directory, 0, progress).run(CLIENT, _ -> {});
             assertArrayEquals(now, Files.readAllBytes(place));
         } finally {
             server.stop(0);
@@ -136,15 +151,16 @@ class WebDownloadTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
-            var progress = new TransferProgress(true);
+            var progress = new TransferProgress(Environment.ofProcess(), true);
             var taken = assertThrows(
                     IOException.class,
-                    () -> new WebDownload(address, directory, directory, 0, progress).run(CLIENT, _ -> {}));
+                    () -> new WebDownload(Environment.ofProcess(), address, directory, directory, 0, progress)
+                            .run(CLIENT, _ -> {}));
             assertTrue(String.valueOf(taken.getMessage()).contains("so the file stays at"), taken::getMessage);
             Files.delete(place);
             assertEquals(
                     1,
-                    new WebDownload(address, directory, directory, 0, progress)
+                    new WebDownload(Environment.ofProcess(), address, directory, directory, 0, progress)
                             .run(CLIENT, _ -> {})
                             .http());
             assertArrayEquals(bytes, Files.readAllBytes(place));

@@ -34,6 +34,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.cli.Main;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.web.WebClient;
@@ -159,7 +160,8 @@ class WebServersTest {
 
     @Test
     void fetchesFromTheWebSeedsOfLinksAndTorrents() throws IOException {
-        Metainfo metainfo = TorrentCommand.hash(Files.write(directory.resolve("m.gguf"), bytes));
+        Metainfo metainfo =
+                TorrentCommand.hash(Environment.ofProcess(), Files.write(directory.resolve("m.gguf"), bytes));
         server.fault = exchange -> LocalHub.range(
                 exchange, exchange.getRequestURI().getPath().endsWith(".torrent") ? metainfo.toTorrent() : bytes);
         String folder = server.endpoint() + "/files/";
@@ -192,7 +194,7 @@ class WebServersTest {
             "--out",
             directory.toString()
         };
-        assertEquals(ExitCodes.FAILURE, Main.run(arguments));
+        assertEquals(ExitCodes.FAILURE, Main.run(Environment.ofProcess(), arguments));
         assertTrue(server.requests.size() <= 1, server.requests::toString);
     }
 
@@ -200,8 +202,10 @@ class WebServersTest {
         Path out = directory.resolve(folder);
         assertEquals(
                 0,
-                Main.run(Stream.concat(Stream.of("fetch", "--out", out.toString()), Stream.of(arguments))
-                        .toArray(String[]::new)));
+                Main.run(
+                        Environment.ofProcess(),
+                        Stream.concat(Stream.of("fetch", "--out", out.toString()), Stream.of(arguments))
+                                .toArray(String[]::new)));
         assertArrayEquals(bytes, Files.readAllBytes(out.resolve("m.gguf")));
     }
 
@@ -216,14 +220,15 @@ class WebServersTest {
     /** Also checks the file's bytes and hash. */
     private WebDownload.Done download(String path) throws IOException {
         WebDownload.Done done = new WebDownload(
+                        Environment.ofProcess(),
                         URI.create(server.endpoint() + path),
                         directory,
                         directory.resolve(".shoal"),
                         0,
-                        new TransferProgress(false))
+                        new TransferProgress(Environment.ofProcess(), false))
                 .run(new WebClient(environment, new HubToken(environment)), _ -> {});
         assertArrayEquals(bytes, Files.readAllBytes(done.path()));
-        assertEquals(TorrentCommand.hash(done.path()), done.metainfo());
+        assertEquals(TorrentCommand.hash(Environment.ofProcess(), done.path()), done.metainfo());
         return done;
     }
 

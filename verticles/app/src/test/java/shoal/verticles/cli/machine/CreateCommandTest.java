@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.environment.Environment;
 
 class CreateCommandTest {
     @Test
@@ -16,12 +17,14 @@ class CreateCommandTest {
         Path modelfile = folder.resolve("Modelfile");
         String model = Files.createFile(folder.resolve("my model.gguf")).toString();
         for (String from : List.of("my model.gguf", "./my model.gguf", model)) {
-            assertEquals(model, CreateCommand.source(modelfile, "FROM", from));
+            assertEquals(model, CreateCommand.source(Environment.ofProcess(), modelfile, "FROM", from));
         }
-        assertEquals(folder.toString(), CreateCommand.source(modelfile, "FROM", "."));
+        assertEquals(folder.toString(), CreateCommand.source(Environment.ofProcess(), modelfile, "FROM", "."));
         for (String name : List.of("qwen3:8b", "hf.co/a/b:Q4_K_M", "pulled.gguf")) {
-            assertEquals(name, CreateCommand.source(modelfile, "FROM", name));
+            assertEquals(name, CreateCommand.source(Environment.ofProcess(), modelfile, "FROM", name));
         }
-        assertThrows(IOException.class, () -> CreateCommand.source(modelfile, "FROM", "./other.gguf"));
+        assertThrows(
+                IOException.class,
+                () -> CreateCommand.source(Environment.ofProcess(), modelfile, "FROM", "./other.gguf"));
     }
 }

@@ -19,6 +19,7 @@ import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Offloading;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Capacity;
 import shoal.verticles.forecast.Forecast;
 import shoal.verticles.forecast.ModelNeeds;
@@ -96,7 +97,7 @@ class ForecastTest {
                 .read()
                 .compute();
         Set<GgmlType> types = Set.of(GgmlType.F32, GgmlType.MXFP4, GgmlType.IQ1_M, GgmlType.I32);
-        SwarmCapacity alone = Capacities.alone(small, types);
+        SwarmCapacity alone = Capacities.alone(Environment.ofProcess(), small, types);
         types.forEach(type -> assertTrue(alone.speed(alone.machines().getFirst(), type) > 1, type::name));
     }
 

@@ -11,13 +11,14 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.environment.Environment;
 
 class ChatHistoryTest {
     @TempDir
     private Path home;
 
     private ChatHistory open() {
-        return new ChatHistory(Map.of("HOME", home.toString()));
+        return new ChatHistory(Environment.ofProcess(), Map.of("HOME", home.toString()));
     }
 
     @Test
@@ -28,7 +29,8 @@ class ChatHistoryTest {
         first.add(" not this");
         first.keep(false);
         first.add("nor this");
-        new ChatHistory(Map.of("HOME", home.toString(), "OLLAMA_NOHISTORY", "1")).add("nor that");
+        new ChatHistory(Environment.ofProcess(), Map.of("HOME", home.toString(), "OLLAMA_NOHISTORY", "1"))
+                .add("nor that");
         assertEquals(List.of("one\n\"two\"", "three"), open().lines());
         if (home.getFileSystem().supportedFileAttributeViews().contains("posix")) {
             assertEquals(

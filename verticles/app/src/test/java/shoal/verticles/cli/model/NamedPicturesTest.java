@@ -9,6 +9,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.environment.Environment;
 
 class NamedPicturesTest {
     @ParameterizedTest
@@ -24,7 +25,9 @@ class NamedPicturesTest {
         Files.createFile(folder.resolve("a.png"));
         Files.createFile(folder.resolve("my b.JPG"));
         String prefix = folder.toString().replace('\\', '/') + "/";
-        assertEquals(asked.replace("D/", prefix), NamedPictures.withoutLoosePath(message.replace("D/", prefix)));
+        assertEquals(
+                asked.replace("D/", prefix),
+                NamedPictures.withoutLoosePath(Environment.ofProcess(), message.replace("D/", prefix)));
     }
 
     @ParameterizedTest
@@ -40,7 +43,10 @@ class NamedPicturesTest {
         Files.createFile(folder.resolve("my b.JPG"));
         assertEquals(
                 names,
-                NamedPictures.in(message.replace("D/", folder.toString().replace('\\', '/') + "/")).stream()
+                NamedPictures.in(
+                                Environment.ofProcess(),
+                                message.replace("D/", folder.toString().replace('\\', '/') + "/"))
+                        .stream()
                         .map(path -> String.valueOf(path.getFileName()))
                         .collect(Collectors.joining(";")));
     }

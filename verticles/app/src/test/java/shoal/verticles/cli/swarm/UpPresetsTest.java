@@ -15,6 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ModelPreset;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.TemplateFile;
 
 final class UpPresetsTest {
@@ -37,7 +38,11 @@ final class UpPresetsTest {
         Files.createFile(directory.resolve("m.gguf"));
         Files.createDirectory(directory.resolve("tuned"));
         assertEquals(
-                names, String.join(" ", UpPresets.names(typed.replaceFirst("^@", directory.toString()), "m.gguf")));
+                names,
+                String.join(
+                        " ",
+                        UpPresets.names(
+                                Environment.ofProcess(), typed.replaceFirst("^@", directory.toString()), "m.gguf")));
     }
 
     @Test

@@ -18,6 +18,7 @@ import shoal.codec.command.CommandException;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.image.ImageAddresses;
 import shoal.verticles.image.ImageFile;
 
@@ -44,6 +45,7 @@ public final class ImageChat {
      * @throws CommandException for an image that cannot be taken
      */
     ImageChat(
+            Environment environment,
             Local.Prompt.Chat chat,
             Model model,
             @Nullable ProjectorConfig projector,
@@ -55,7 +57,7 @@ public final class ImageChat {
         this.model = model;
         this.projector = projector;
         maxTokens = profile.coordinator().pictureTokens();
-        addresses = new ImageAddresses(profile.api().allowedImageOrigins());
+        addresses = new ImageAddresses(environment, profile.api().allowedImageOrigins());
         int newest = chat.newest();
         marked = chat.with(IntStream.range(0, chat.messages().size())
                 .mapToObj(at -> marked(chat.messages().get(at), at < newest))

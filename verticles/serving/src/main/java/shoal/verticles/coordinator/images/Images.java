@@ -24,6 +24,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.driver.UserTurns;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.peer.Peers;
 
 /** Brings the images of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
@@ -32,6 +33,7 @@ public final class Images {
     private static final int MAX_DAMAGED = 1024;
     private static final long MAX_CACHE_BYTES = 2L << 30;
 
+    private final Environment environment;
     private final Vertx vertx;
     private final Peers endpoint;
     private final Profile profile;
@@ -67,7 +69,14 @@ public final class Images {
      */
     public record Held(Future<?> decoded, Future<PictureFeed> feed, Runnable release) {}
 
-    public Images(Vertx vertx, Peers endpoint, Profile profile, ProjectorFinder finder, CoordinatorDriver driver) {
+    public Images(
+            Environment environment,
+            Vertx vertx,
+            Peers endpoint,
+            Profile profile,
+            ProjectorFinder finder,
+            CoordinatorDriver driver) {
+        this.environment = environment;
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.profile = profile;
@@ -86,6 +95,7 @@ public final class Images {
                     user,
                     () -> readers.executeBlocking(
                             () -> new ImageChat(
+                                    environment,
                                     (Local.Prompt.Chat) chat,
                                     model,
                                     projector == null ? null : projector.config(),

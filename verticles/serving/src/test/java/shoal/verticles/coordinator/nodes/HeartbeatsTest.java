@@ -33,6 +33,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.OwnerClient;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
@@ -219,11 +220,12 @@ final class HeartbeatsTest {
                     new GuardVerticle(open, CommandBus.install(vertx), new ProfileReader().read(), Role.NODE)));
             PeerRefusedException refused = assertThrows(
                     PeerRefusedException.class,
-                    () -> OwnerClient.rest(open.bound(), true, Identity.create(), null, "test"));
+                    () -> OwnerClient.rest(
+                            Environment.ofProcess(), open.bound(), true, Identity.create(), null, "test"));
             assertEquals(ErrorCode.NOT_ALLOWED, refused.code());
             assertEquals(
                     new Frame.Rested(Availability.RESTING, true),
-                    OwnerClient.rest(open.bound(), true, identity, null, "test"));
+                    OwnerClient.rest(Environment.ofProcess(), open.bound(), true, identity, null, "test"));
         } finally {
             await(vertx.close());
         }
@@ -242,7 +244,7 @@ final class HeartbeatsTest {
     }
 
     private static Frame.Rested rest(Endpoint node, boolean rest) {
-        return OwnerClient.rest(node, rest, Identity.create(), null, "test");
+        return OwnerClient.rest(Environment.ofProcess(), node, rest, Identity.create(), null, "test");
     }
 
     /** Watches the node closely. */

@@ -32,9 +32,9 @@ final class HttpTrackers implements TrackerTransport {
     private final Map<String, Semaphore> turns = new ConcurrentHashMap<>();
     private final Set<Thread> running = new HashSet<>();
 
-    HttpTrackers(Context context, Map<String, String> environment) {
+    HttpTrackers(Context context, Map<String, String> variables) {
         this.context = context;
-        web = WebClient.anonymous(environment, Hearsay::requireTracker);
+        web = WebClient.anonymous(variables, Hearsay::requireTracker);
     }
 
     @Override

@@ -24,14 +24,14 @@ public final class TrackerDiscovery implements Discovery {
     private final SecureRandom random = new SecureRandom();
 
     /**
-     * @param environment names proxies and certificates; no token and no .netrc is used
+     * @param variables names proxies and certificates; no token and no .netrc is used
      * @param ownTrackers those in this process, which are never asked through a proxy
      */
-    public TrackerDiscovery(Context context, Map<String, String> environment, List<URI> ownTrackers) {
+    public TrackerDiscovery(Context context, Map<String, String> variables, List<URI> ownTrackers) {
         this.context = context;
         this.ownTrackers = ownTrackers;
         direct = new HttpTrackers(context, Map.of());
-        var http = new HttpTrackers(context, environment);
+        var http = new HttpTrackers(context, variables);
         transports = Map.of("http", http, "https", http, "udp", new UdpTrackers(context));
     }
 

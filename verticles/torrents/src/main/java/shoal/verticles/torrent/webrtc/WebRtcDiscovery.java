@@ -18,6 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.verticles.config.IceServers;
 import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.Discovery;
 import shoal.verticles.torrent.spi.Swarm;
@@ -39,13 +40,21 @@ public final class WebRtcDiscovery implements Discovery {
     private @Nullable Future<Running> running;
     private boolean isClosed;
 
+    private final Environment environment;
+
     /** @param generator is used only with webrtc.generate; null where this process knows no coordinator */
-    public WebRtcDiscovery(Vertx vertx, Profile profile, @Nullable TabGenerator generator) {
+    public WebRtcDiscovery(Environment environment, Vertx vertx, Profile profile, @Nullable TabGenerator generator) {
         // A method reference would link the library's classes at once.
-        this(vertx, profile, generator, context -> NativeRtc.load(context));
+        this(environment, vertx, profile, generator, context -> NativeRtc.load(context));
     }
 
-    WebRtcDiscovery(Vertx vertx, Profile profile, @Nullable TabGenerator generator, Function<Context, Rtc> library) {
+    WebRtcDiscovery(
+            Environment environment,
+            Vertx vertx,
+            Profile profile,
+            @Nullable TabGenerator generator,
+            Function<Context, Rtc> library) {
+        this.environment = environment;
         this.vertx = vertx;
         this.profile = profile;
         this.generator = generator;
@@ -88,7 +97,7 @@ public final class WebRtcDiscovery implements Discovery {
         var options = new WebSocketClientOptions()
                 .setMaxFrameSize(MAX_MESSAGE_BYTES)
                 .setMaxMessageSize(MAX_MESSAGE_BYTES)
-                .setTrustOptions(TrustOptions.wrap(SystemTrustManager.of(System.getenv())));
+                .setTrustOptions(TrustOptions.wrap(SystemTrustManager.of(environment.variables())));
         if (profile.webrtc().generate() && generator != null) {
             LOG.info("tabs in the swarms of its files may have text generated, and this process reads their prompts");
         }

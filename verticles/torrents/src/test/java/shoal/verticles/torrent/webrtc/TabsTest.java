@@ -24,6 +24,7 @@ import shoal.codec.base.Hash160;
 import shoal.verticles.config.IceServers;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.torrent.spi.RecordingSwarm;
 
@@ -76,7 +77,7 @@ class TabsTest {
                         })
                         .listen(0, "127.0.0.1"))
                 .actualPort();
-        var discovery = new WebRtcDiscovery(vertx, profile, null, _ -> rtc);
+        var discovery = new WebRtcDiscovery(Environment.ofProcess(), vertx, profile, null, _ -> rtc);
         on(context, () -> discovery.announce(new RecordingSwarm("a", 1, "ws://127.0.0.1:" + port + "/admin?reboot")));
         String line = log.awaitLine("tracker ws:.*").getLast();
         assertFalse(asked.get());

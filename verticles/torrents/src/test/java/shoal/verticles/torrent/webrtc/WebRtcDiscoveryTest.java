@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.Swarm;
 
@@ -25,7 +26,7 @@ class WebRtcDiscoveryTest {
     void theLibraryIsTriedOnceAndOnlyForAWebSocketTracker() throws Exception {
         Vertx vertx = Vertx.vertx();
         var loads = new AtomicInteger();
-        var discovery = new WebRtcDiscovery(vertx, new ProfileReader().read(), null, _ -> {
+        var discovery = new WebRtcDiscovery(Environment.ofProcess(), vertx, new ProfileReader().read(), null, _ -> {
             loads.incrementAndGet();
             throw new UnsatisfiedLinkError("no library");
         });

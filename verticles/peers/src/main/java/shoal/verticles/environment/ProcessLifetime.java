@@ -1,22 +1,42 @@
-package shoal.verticles.launcher;
+package shoal.verticles.environment;
 
 import java.lang.reflect.Proxy;
+import shoal.bridge.library.ProcessEnd;
 
-/** Signals such as Ctrl-C, taken before they end the process. The JDK has this only as sun.misc.Signal (module jdk.unsupported), found by name. */
-public final class Signals {
-    private Signals() {}
+/** The JVM's own signals, shutdown hooks and exit. */
+final class ProcessLifetime implements Lifetime {
+    @Override
+    public Hook atExit(String name, Runnable task) {
+        Thread hook = Thread.ofPlatform().name(name).unstarted(task);
+        Runtime.getRuntime().addShutdownHook(hook);
+        return () -> {
+            try {
+                Runtime.getRuntime().removeShutdownHook(hook);
+                return true;
+            } catch (IllegalStateException shuttingDown) {
+                return false;
+            }
+        };
+    }
 
-    /**
-     * From now on a signal runs this, on another thread. False where that can't be had: then it ends the process as ever.
-     *
-     * @param name without SIG: INT is Ctrl-C, TERM is kill
-     */
-    public static boolean on(String name, Runnable action) {
+    @Override
+    public void exit(int code) {
+        ProcessEnd.exit(code);
+    }
+
+    @Override
+    public void halt(int code) {
+        Runtime.getRuntime().halt(code);
+    }
+
+    /** The JDK has signals only as sun.misc.Signal (module jdk.unsupported), which is found by name. */
+    @Override
+    public boolean onSignal(String name, Runnable action) {
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
             Class<?> handler = Class.forName("sun.misc.SignalHandler");
             Object ours = Proxy.newProxyInstance(
-                    Signals.class.getClassLoader(), new Class<?>[] {handler}, (proxy, method, arguments) -> {
+                    Lifetime.class.getClassLoader(), new Class<?>[] {handler}, (proxy, method, arguments) -> {
                         switch (method.getName()) {
                             case "handle" -> action.run();
                             case "equals" -> {
