@@ -70,7 +70,7 @@ final class OrderDesk extends VerticleBase {
 
     private Future<? extends Reply> carryOut(Order<?> order) {
         var people = new PeopleDesk(node.bus(), book.people());
-        var administrator = new Administrator(book);
+
         return switch (order) {
             case Order.Status() -> view.status();
             case Order.Members() -> view.members().map(roster -> new Reply.Members(roster, book.isAdministrator()));
@@ -81,12 +81,13 @@ final class OrderDesk extends VerticleBase {
             case Order.Invite invite -> vertx.executeBlocking(() -> invite(invite));
             case Order.Withdraw(List<String> tickets) ->
                 vertx.executeBlocking(() -> {
-                    administrator.withdraw(tickets.stream().map(Hash256::parse).collect(Collectors.toSet()));
+                    new Administrator(book)
+                            .withdraw(tickets.stream().map(Hash256::parse).collect(Collectors.toSet()));
                     return new Reply.Done();
                 });
-            case Order.Remove(String member) -> named(() -> administrator.remove(member));
-            case Order.Appoint(String member) -> named(() -> administrator.appoint(member));
-            case Order.Dismiss(String member) -> named(() -> administrator.dismiss(member));
+            case Order.Remove(String member) -> named(() -> new Administrator(book).remove(member));
+            case Order.Appoint(String member) -> named(() -> new Administrator(book).appoint(member));
+            case Order.Dismiss(String member) -> named(() -> new Administrator(book).dismiss(member));
             case Order.Leave() -> leave().map(Reply.Left::new);
             case Order.People() -> Future.succeededFuture(PeopleDesk.list(book.people()));
             case Order.AddPerson add ->
@@ -98,7 +99,7 @@ final class OrderDesk extends VerticleBase {
             case Order.RemovePerson remove -> vertx.executeBlocking(() -> people.remove(remove));
             case Order.Configure(String key, JsonNode value) ->
                 vertx.executeBlocking(() -> {
-                    administrator.configure(key, value.toString());
+                    new Administrator(book).configure(key, value.toString());
                     return new Reply.Done();
                 });
             case Order.Setting(String key, JsonNode value) ->
