@@ -920,7 +920,7 @@ class HouseTest {
                 alone("PDFBox", under("org.apache.pdfbox").or(under("org.apache.fontbox")), "verticles.pdf"),
                 alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
                 alone("the QR encoder", under("io.nayuki"), "verticles.cli.common", "verticles.api.page"),
-                alone("JLine", under("org.jline"), "verticles.cli.model"),
+                alone("JLine", under("org.jline"), "verticles.cli.common", "verticles.cli.model"),
                 alone("Logback", under("ch.qos.logback"), "verticles.cli"),
                 alone("the schema validator", under("com.networknt"), "verticles.config"),
                 alone(

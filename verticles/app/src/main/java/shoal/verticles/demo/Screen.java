@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.WordWrap;
 
 /**
  * Lines and progress bars. On a terminal the bars stand below the lines and are drawn over; elsewhere each bar is told once, when it
@@ -25,6 +26,7 @@ final class Screen {
     private final PrintStream out;
     private final boolean terminal;
     private final TerminalSize window;
+    private final WordWrap words;
     private final Map<String, Bar> bars = new LinkedHashMap<>();
     private List<String> panel = List.of();
     private int drawn;
@@ -36,6 +38,7 @@ final class Screen {
         this.out = out;
         this.terminal = terminal;
         this.window = window;
+        words = new WordWrap(window::columns);
     }
 
     boolean isTerminal() {
@@ -62,7 +65,7 @@ final class Screen {
     /** @param style parameters of a Select Graphic Rendition sequence; empty for none */
     private synchronized void line(String style, String text) {
         erase();
-        out.println(styled(style, text));
+        out.println(styled(style, window.wrap(text)));
         draw();
     }
 
@@ -92,7 +95,7 @@ final class Screen {
 
     /** Text that follows the text before it, below the bars. */
     synchronized void text(String text) {
-        out.print(Terminal.escape(text));
+        out.print(terminal ? words.next(text) : Terminal.escape(text));
         out.flush();
     }
 
@@ -108,7 +111,8 @@ final class Screen {
 
     /** A remark in the middle of text. */
     synchronized void aside(String remark) {
-        out.print("\n" + styled("2", "  [" + remark + "]") + "\n");
+        text("\n");
+        out.print(styled("2", window.wrap("  [" + remark + "]")) + "\n");
         out.flush();
     }
 

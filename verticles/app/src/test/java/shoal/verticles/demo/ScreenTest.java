@@ -39,4 +39,11 @@ class ScreenTest {
         screen.step("19/19  coordinator  ", "the swarm is ready: a canary token passed through every stage");
         assertEquals(" ".repeat(20) + "stage", lastDrawn().getLast());
     }
+
+    @Test
+    void aStoryAndItsSummaryBreakBetweenWords() {
+        screen.text("a".repeat(78) + " time\n");
+        screen.line("b".repeat(78) + " tokens");
+        assertEquals(List.of("a".repeat(78) + " ", "time", "b".repeat(78), "tokens"), lastDrawn());
+    }
 }

@@ -11,6 +11,7 @@ import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.common.WordWrap;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 

@@ -1,15 +1,14 @@
-package shoal.verticles.cli.model;
+package shoal.verticles.cli.common;
 
 import java.util.function.IntSupplier;
 import org.jline.utils.WCWidth;
-import shoal.verticles.cli.common.Terminal;
 
 /**
  * Breaks a streaming text between words. Nothing is held back, since a slow model's pieces should show at once: a word that reaches the
  * edge is erased, and written again in the next line. Fenced code and words longer than a line are left to the terminal, so that they can
  * be copied.
  */
-final class WordWrap {
+public final class WordWrap {
     private static final int TAB = 8;
     private static final String FENCE = "```";
 
@@ -22,12 +21,12 @@ final class WordWrap {
     private boolean inCode;
 
     /** @param columns is asked for each piece, since the window may change */
-    WordWrap(IntSupplier columns) {
+    public WordWrap(IntSupplier columns) {
         this.columns = columns;
     }
 
     /** Returns what to print, with control sequences. The piece's own control characters are escaped. */
-    String next(String piece) {
+    public String next(String piece) {
         int edge = Math.max(2, columns.getAsInt());
         column %= edge; // A window that has shrunk has broken the line.
         var shown = new StringBuilder();

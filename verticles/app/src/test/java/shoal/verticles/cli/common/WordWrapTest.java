@@ -1,4 +1,4 @@
-package shoal.verticles.cli.model;
+package shoal.verticles.cli.common;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
