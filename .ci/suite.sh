@@ -15,7 +15,7 @@ allocation_tests='/StageAllocationTest$'
 # The other unit tests often wait for a peer, so they get two lanes. These modules have about half of their time.
 network_modules='/(peers|files|torrents)/src/'
 # These download nothing, so they can run beside the other end-to-end tests, in a network of their own.
-offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SetUpOnceIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|LostOwnerIT|OneShoalIT|StartIT|KilledTransferIT|EarlierVersionIT|EarlierMachinesIT)$'
+offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SetUpOnceIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|OneShoalIT|StartIT|KilledTransferIT|EarlierVersionIT|EarlierMachinesIT)$'
 # At its usual thresholds C2 takes a third of the compute lane's time. The vector code keeps those, since it must be tested as C2 compiles it.
 late_c2='-XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=12000 -XX:Tier4CompileThreshold=300000 -XX:Tier4BackEdgeThreshold=800000'
 late_c2+=" -Xms1g -XX:CompileCommand=quiet $(printf -- '-XX:CompileCommand=CompileThresholdScaling,shoal.bridge.%s.*::*,0.05 ' kernel.vector hash)"

@@ -157,6 +157,7 @@ public final class RoleProcess {
     /** Starts it, and returns when it is up. It must be closed also if that fails. */
     public void begin() throws IOException, InterruptedException {
         atExit = environment.lifetime().atExit("drain", this::stop);
+        environment.lifetime().atKill(this::crash);
         start();
     }
 
@@ -174,6 +175,15 @@ public final class RoleProcess {
 
     public void close() {
         atExit.cancel();
+        stop();
+    }
+
+    /** Ends as a killed process does for its peers: they get no hand-over, no goodbye and no further packet. */
+    private void crash() {
+        inHaste = true;
+        if (running instanceof Running now) {
+            now.peers().mute();
+        }
         stop();
     }
 

@@ -14,40 +14,45 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the scripts in verticles/browser/test: tabs in Chromium with Shoal's processes and unmodified clients, without a way out. */
 @Tag("deep")
-@Tag("tabs")
 final class BrowserIT {
     @TempDir
     Path directory;
 
     @Test
+    @Tag("tabs")
     void twoTabsAndANodeFinishOneFileTogether() throws Exception {
         run("together.test.js");
     }
 
     @Test
+    @Tag("tabs")
     void tabsTradeWithWebTorrentFeedDopplerAndOutliveFaults() throws Exception {
         requireCoturn();
         run("tabs.test.js");
     }
 
     @Test
+    @Tag("tab-models")
     void tabsPageExpertsThroughTheirStorage() throws Exception {
         run("experts.test.js");
     }
 
     @Test
+    @Tag("tabs")
     void nodesTradeWithWebTorrentUseARelayAndOutliveFaults() throws Exception {
         requireCoturn();
         run("nodes.test.js");
     }
 
     @Test
+    @Tag("tab-models")
     void thePageJoinsAndAsksTheFastestPeer() throws Exception {
         requireCoturn();
         run("page.test.js", PublishedModels.smol().toString());
     }
 
     @Test
+    @Tag("tab-models")
     void dopplerGeneratesWithShardsAndPrefillsFromPeers() throws Exception {
         run("doppler.test.js", Program.MODEL.toString());
     }

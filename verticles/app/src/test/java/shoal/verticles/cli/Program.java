@@ -207,7 +207,7 @@ public final class Program implements AutoCloseable {
         private final List<JsonNode> events = new ArrayList<>();
         private final List<Thread> readers = new ArrayList<>();
 
-        private Running(String name, Process process, Path home) {
+        Running(String name, Process process, Path home) {
             this.name = name;
             this.process = process;
             this.home = home;
@@ -316,8 +316,13 @@ public final class Program implements AutoCloseable {
 
         /** Waits for its end; returns its exit code. */
         int awaitExit() {
+            return awaitExit(1);
+        }
+
+        /** @param steps how many it takes that may each be long */
+        int awaitExit(int steps) {
             try {
-                if (!process.waitFor(BOUND_SECONDS, TimeUnit.SECONDS)) {
+                if (!process.waitFor(steps * BOUND_SECONDS, TimeUnit.SECONDS)) {
                     fail(name + " did not end; it said:\n" + said());
                 }
                 for (Thread reader : readers) {

@@ -130,7 +130,7 @@ final class PublishedModelsIT {
 
     private JsonNode run(String... arguments) {
         Program.Running run = program.startPlainly(arguments[0], arguments);
-        assertEquals(0, run.awaitExit(), run::said);
+        assertEquals(0, run.awaitExit(3), run::said); // A demo splits the model, hands it out, and answers.
         return run.json();
     }
 }

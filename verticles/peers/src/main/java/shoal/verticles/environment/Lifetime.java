@@ -1,5 +1,7 @@
 package shoal.verticles.environment;
 
+import java.io.IOException;
+
 /** How a command ends: its signals, its exit, and what runs at that exit. */
 public interface Lifetime {
     /** A task that waits for the exit. */
@@ -23,4 +25,10 @@ public interface Lifetime {
 
     /** Ends the command without its hooks. */
     void halt(int code);
+
+    /** Runs the task when a command that shares its JVM is killed. The task frees what the system would take from a process. */
+    void atKill(Runnable task);
+
+    /** Ends another of this user's commands as SIGTERM does, and waits for that. @throws IOException if it is another user's */
+    void terminate(ProcessHandle other) throws IOException, InterruptedException;
 }

@@ -1,5 +1,6 @@
 package shoal.verticles.environment;
 
+import java.io.IOException;
 import java.lang.reflect.Proxy;
 import shoal.bridge.library.ProcessEnd;
 
@@ -27,6 +28,20 @@ final class ProcessLifetime implements Lifetime {
     @Override
     public void halt(int code) {
         Runtime.getRuntime().halt(code);
+    }
+
+    @Override
+    public void atKill(Runnable task) {}
+
+    @Override
+    public void terminate(ProcessHandle other) throws IOException, InterruptedException {
+        if (!other.destroy() && other.isAlive()) {
+            throw new IOException("process " + other.pid() + " is another user's. Run shoal down as that user.");
+        }
+        // A process whose parent never asks for its exit code stays alive, but has no command any more.
+        while (other.isAlive() && other.info().command().isPresent()) {
+            Thread.sleep(50);
+        }
     }
 
     /** The JDK has signals only as sun.misc.Signal (module jdk.unsupported), which is found by name. */

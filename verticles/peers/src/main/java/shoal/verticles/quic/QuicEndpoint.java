@@ -197,6 +197,11 @@ public final class QuicEndpoint implements Peers {
         this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
     }
 
+    /** Falls silent without a word to any peer. Any thread may call it, and {@link #close} must still follow. */
+    public void mute() {
+        routing.underlay().mute();
+    }
+
     /** Opens the endpoint. Fails with one line if the port is taken. */
     public static Future<QuicEndpoint> open(Vertx vertx, Identity identity, Settings settings) {
         return open(vertx, identity, settings, TIMEOUT, MAX_TAKEN);

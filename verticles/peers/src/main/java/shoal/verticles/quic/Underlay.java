@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.epoll.EpollDatagramChannel;
 import io.netty.channel.socket.DatagramPacket;
@@ -65,6 +66,17 @@ final class Underlay extends ChannelDuplexHandler {
 
     Channel socket() {
         return context().channel();
+    }
+
+    /** From now on no datagram leaves the socket. Any thread may call it. */
+    void mute() {
+        socket().pipeline().addFirst(new ChannelOutboundHandlerAdapter() {
+            @Override
+            public void write(ChannelHandlerContext from, Object message, ChannelPromise promise) {
+                ((DatagramPacket) message).release();
+                succeedLater(promise);
+            }
+        });
     }
 
     InetSocketAddress local() {

@@ -31,10 +31,8 @@ public final class DownCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         MachineStore machine = store.find();
-        environment
-                .out()
-                .println("Shoal " + (end(environment, machine) ? "runs here no more" : "did not run here")
-                        + ". Start it with: shoal " + machine.command() + " --background");
+        environment.println("Shoal " + (end(environment, machine) ? "runs here no more" : "did not run here")
+                + ". Start it with: shoal " + machine.command() + " --background");
         return CommandLine.ExitCode.OK;
     }
 
@@ -45,16 +43,14 @@ public final class DownCommand implements Callable<Integer> {
         if (process == null) {
             return wouldRestart;
         }
-        if (!process.destroy() && process.isAlive()) {
-            throw new IOException("process " + process.pid() + " is another user's. Run shoal down as that user.");
-        }
+
         var out = new StatusLine(environment);
         out.show("ending");
-        // A process whose parent never asks for its exit code stays alive, but has no command any more.
-        while (process.isAlive() && process.info().command().isPresent()) {
-            Thread.sleep(50);
+        try {
+            environment.lifetime().terminate(process);
+        } finally {
+            out.show("");
         }
-        out.show("");
         return true;
     }
 }

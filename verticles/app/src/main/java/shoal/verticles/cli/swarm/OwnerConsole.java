@@ -33,7 +33,7 @@ import shoal.verticles.peer.Reach;
 import tools.jackson.databind.JsonNode;
 
 /** Tells the owner where the models run, how others join, and which members come and go. It prints from a thread of its own. */
-final class OwnerConsole {
+final class OwnerConsole implements AutoCloseable {
     /** A model that is slow to load, or needs more machines, must not hold the invitation back. */
     private static final Duration INVITATION_DELAY = Duration.ofSeconds(15);
 
@@ -54,6 +54,8 @@ final class OwnerConsole {
     private final Map<String, String> said = new HashMap<>();
     private final Set<String> arrived = new HashSet<>();
     private long nextArrivalNanos = System.nanoTime();
+    private final Thread thread = Thread.ofPlatform().daemon().name("console").unstarted(this::run);
+    private volatile boolean isClosed;
     private Roster roster;
 
     private boolean waitsForMachines;
@@ -73,13 +75,23 @@ final class OwnerConsole {
     void start() {
         machine.onPipeline(news::release);
         book.onChange(news::release);
-        Thread.ofPlatform().daemon().name("console").start(() -> {
-            try {
-                follow();
-            } catch (IOException | InterruptedException failure) {
-                environment.err().println("shoal: " + ErrorLine.of(failure));
+        thread.start();
+    }
+
+    @Override
+    public void close() {
+        isClosed = true;
+        thread.interrupt();
+    }
+
+    private void run() {
+        try {
+            follow();
+        } catch (IOException | InterruptedException | RuntimeException failure) {
+            if (!isClosed) {
+                environment.note("shoal: " + ErrorLine.of(failure));
             }
-        });
+        }
     }
 
     private void follow() throws IOException, InterruptedException {

@@ -232,9 +232,11 @@ public final class UpCommand implements Callable<Integer> {
                         seeds.folder(), seeds.projectors(), seeds.arriving(), seeds::arrived, !withoutPortMapping);
                 machine.tellTracker(line -> out.println(ErrorLine.printable(line)));
                 // An invitation is a secret, and a log is none.
-                new OwnerConsole(environment, machine, book, out, !withoutInvitation && !machineOptions.isUnattended())
-                        .start();
-                machine.run();
+                boolean invites = !withoutInvitation && !machineOptions.isUnattended();
+                try (var console = new OwnerConsole(environment, machine, book, out, invites)) {
+                    console.start();
+                    machine.run();
+                }
             } finally {
                 out.show("");
                 environment.log().silence();
