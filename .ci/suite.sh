@@ -62,7 +62,9 @@ test_lane() { # NAME NICENESS CLASSES MAVEN_ARGUMENT…: starts none if there is
   [ -n "$3" ] || return 0
   # The jar goals find each jar up to date; they let the modules resolve each other without a second build.
   # With --fail-never a module whose tests fail does not keep those above it from running theirs.
-  lane "$1" "$2" --fail-never "-Dshoal.test.reports=$home/$logs/$1" "-Dtest=${3//$'\n'/,}" "-Dit.test=${3//$'\n'/,}" \
+  # Surefire deletes its temporary folder when it is done, also while another lane starts a JVM from there.
+  lane "$1" "$2" --fail-never "-DtempDir=surefire-${logs##*/}-$1" "-Dshoal.test.reports=$home/$logs/$1" \
+    "-Dtest=${3//$'\n'/,}" "-Dit.test=${3//$'\n'/,}" \
     -pl '!.,!verticles' jar:jar jar:test-jar@test-fixtures "${@:4}"
 }
 
