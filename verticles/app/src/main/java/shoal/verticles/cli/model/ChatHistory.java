@@ -6,12 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.config.Home;
 import shoal.verticles.config.Variable;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
@@ -29,13 +27,13 @@ final class ChatHistory {
     private final @Nullable Path file;
     private boolean keeps;
 
-    ChatHistory(Environment environment, Map<String, String> variables) {
+    ChatHistory(Environment environment) {
         this.environment = environment;
-        file = Home.of(variables).directory() instanceof Path home
+        file = environment.home().directory() instanceof Path home
                 ? home.resolve(".shoal").resolve("history")
                 : null;
         keeps = Stream.of(Variable.SHOAL_NOHISTORY, Variable.OLLAMA_NOHISTORY)
-                .allMatch(name -> name.in(variables).strip().matches("(?i)|0|false"));
+                .allMatch(name -> name.in(environment.variables()).strip().matches("(?i)|0|false"));
     }
 
     void keep(boolean fromNowOn) {

@@ -90,7 +90,7 @@ final class ChatLoop {
 
     ChatLoop(Environment environment, Conversation conversation) {
         this.environment = environment;
-        history = new ChatHistory(environment, environment.variables());
+        history = new ChatHistory(environment);
         this.conversation = conversation;
         settings = conversation.settings;
     }

@@ -18,7 +18,7 @@ class ChatHistoryTest {
     private Path home;
 
     private ChatHistory open() {
-        return new ChatHistory(Environment.ofProcess(), Map.of("HOME", home.toString()));
+        return new ChatHistory(Environment.ofProcess().withVariables(Map.of("HOME", home.toString())));
     }
 
     @Test
@@ -29,7 +29,7 @@ class ChatHistoryTest {
         first.add(" not this");
         first.keep(false);
         first.add("nor this");
-        new ChatHistory(Environment.ofProcess(), Map.of("HOME", home.toString(), "OLLAMA_NOHISTORY", "1"))
+        new ChatHistory(Environment.ofProcess().withVariables(Map.of("HOME", home.toString(), "OLLAMA_NOHISTORY", "1")))
                 .add("nor that");
         assertEquals(List.of("one\n\"two\"", "three"), open().lines());
         if (home.getFileSystem().supportedFileAttributeViews().contains("posix")) {
