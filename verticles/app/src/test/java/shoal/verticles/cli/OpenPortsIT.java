@@ -151,9 +151,11 @@ final class OpenPortsIT {
     }
 
     @Test
-    void theBusTakesNobodyWithoutTheLocalSecret() throws IOException {
+    void theBusTakesNobodyWithoutTheLocalSecret() throws Exception {
         QuicEndpoint owner = open("ann", Identity.create(), "shoal", null);
         owner.askForBus();
+        // The welcome waits for the bus, whose start can outlast a hello. A role greets again then, too.
+        Program.await(() -> owner.connect(door).map(true).otherwise(false).await(), up::said);
         List<Endpoint> members = owner.connect(door).await().welcome().busMembers();
         owner.close().await();
         assertFalse(members.isEmpty());
