@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Makes the packages, and uses them in a clean Debian root that has no Java and no network, as another user. It needs root.
-#   packages.sh             the .deb, with the README's commands
-#   packages.sh --archive   the archive, the image, and the rest of the .deb
-#   packages.sh --release   a release's jar and compression
+#   packages.sh                 the .deb, with the README's commands
+#   packages.sh --archive       the archive, the image, and the rest of the .deb
+#   packages.sh --release       a release's jar
+#   packages.sh --compression   a release's smallest files
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . .ci/programs.sh
@@ -88,6 +89,10 @@ try_deb() {
     'dpkg --purge shoal && [ ! -e /usr/lib/shoal ] && [ ! -e /etc/shoal ] && ls /var/lib/shoal/rendezvous'
 }
 
+try_generate() {
+  expect "deb: generate" ', a little' inside ann "$strict shoal generate --prompt 'Once upon a time' --temperature 0 --tokens 8"
+}
+
 try_image() {
   buildah rmi --all --force >/dev/null
   container=$(buildah from --quiet oci-archive:"$(echo "$dist"/*.oci.tar)")
@@ -113,10 +118,14 @@ case ${1:-} in
     try_image
     ;;
   --release)
-    package --release
+    package --release --quick
     expect "the jar has kernels for x86-64 and arm64" ' 2 files' unzip -l "$dist"/*.jar 'native/linux-*/libshoal.so'
-    expect "the archive is whole" shoal/bin/shoal tar -tf "$dist"/*.tar.xz
-    expect "deb: generate" ', a little' inside ann "$strict shoal generate --prompt 'Once upon a time' --temperature 0 --tokens 8"
+    try_generate
     ;;
-  *) fail "it takes --archive or --release, not '$1'" ;;
+  --compression)
+    package --release --as-built
+    expect "the archive is whole" shoal/bin/shoal tar -tf "$dist"/*.tar.xz
+    try_generate
+    ;;
+  *) fail "it takes --archive, --release or --compression, not '$1'" ;;
 esac
