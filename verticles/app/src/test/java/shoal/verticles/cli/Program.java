@@ -184,7 +184,7 @@ public final class Program implements AutoCloseable {
     }
 
     /** Looks again and again at what tells of no event, such as a list or a folder. */
-    static void await(Callable<Boolean> condition, Supplier<String> otherwise) throws Exception {
+    public static void await(Callable<Boolean> condition, Supplier<String> otherwise) throws Exception {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(BOUND_SECONDS);
         while (!condition.call()) {
             assertTrue(System.nanoTime() - deadline < 0, otherwise);

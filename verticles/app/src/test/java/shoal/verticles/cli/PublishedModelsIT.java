@@ -70,7 +70,7 @@ final class PublishedModelsIT {
     @Test
     void smolLm2AnswersAlikeOverASwarm() throws IOException {
         PublishedModels.requireSmol();
-        JsonNode alone = askSmol("How do bees make honey?", 40);
+        JsonNode alone = askSmol("How do bees make honey?", 64);
         assertTrue(alone.path("text").asString().contains("nectar"), alone::toString);
         assertAlike(
                 alone,

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.stream.Stream;
 import shoal.codec.wire.Role;
+import shoal.verticles.cli.Program;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
@@ -62,6 +63,8 @@ final class EmbeddingSwarm implements AutoCloseable {
         for (RoleProcess coordinator : coordinators) {
             swarm.awaitServing(coordinator);
         }
+        // Roles learn of each other's models by polls, which a busy coordinator can miss.
+        Program.await(() -> get("/v1/models").path("data").size() >= models.length, () -> "a model is not listed");
     }
 
     /** Ends every node without handing work over, and starts a new one. */
