@@ -21,7 +21,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.proof.VerdictFolder;
 
 /** Three nodes and a coordinator in this process, with the shipped profiles. They reach each other by QUIC. */
@@ -33,7 +33,7 @@ final class AuditedSwarm implements AutoCloseable {
     private final GenerateClient client = new GenerateClient(Environment.ofProcess(), null, "bench");
     private final Map<NodeId, Liar> liars = new HashMap<>();
     private final String cluster = "cluster.name=liars-" + UUID.randomUUID();
-    private @Nullable RoleProcess coordinator;
+    private @Nullable Machine coordinator;
 
     AuditedSwarm(Path directory) {
         swarm = new LocalSwarm(Environment.ofProcess(), directory, "bench");
@@ -71,7 +71,7 @@ final class AuditedSwarm implements AutoCloseable {
         swarm.awaitServing(coordinator);
     }
 
-    private RoleProcess start(Role role, String name, String... keys) throws IOException, InterruptedException {
+    private Machine start(Role role, String name, String... keys) throws IOException, InterruptedException {
         return swarm.start(role, name, profile -> {
             profile.set(cluster)
                     .set("quic.port=0")
@@ -105,7 +105,8 @@ final class AuditedSwarm implements AutoCloseable {
     /** Lets nodes in again as an owner would, and waits until the coordinator has noticed. */
     void pardon(List<NodeId> nodes) throws IOException, InterruptedException {
         for (NodeId node : nodes) {
-            Files.delete(VerdictFolder.of(running().profile()).verdictOf(node));
+            Files.delete(VerdictFolder.of(Objects.requireNonNull(coordinator).profile())
+                    .verdictOf(node));
         }
         long until = System.nanoTime() + PATIENCE.toNanos();
         for (Local.SwarmState state = state();
@@ -118,7 +119,7 @@ final class AuditedSwarm implements AutoCloseable {
         }
     }
 
-    private RoleProcess.Running running() {
+    private Machine.Running running() {
         return Objects.requireNonNull(coordinator).running();
     }
 

@@ -53,7 +53,7 @@ import shoal.verticles.experts.HolderClient;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.QuicEndpoint;
@@ -113,7 +113,7 @@ final class HolderRig implements AutoCloseable {
     }
 
     void start() throws IOException, InterruptedException {
-        RoleProcess.Running rendezvous = swarm.start(
+        Machine.Running rendezvous = swarm.start(
                         Role.RENDEZVOUS,
                         "rendezvous",
                         profile -> profile.set("quic.port=0")

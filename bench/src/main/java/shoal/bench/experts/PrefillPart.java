@@ -29,7 +29,7 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.prefix.RemotePrefill;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.FileHasher;
@@ -95,8 +95,7 @@ final class PrefillPart implements Part {
                         + " Askers and reader share this machine's cores. The time to the first token includes measuring the asker and the link.");
     }
 
-    private static RoleProcess start(LocalSwarm swarm, Role role, String... keys)
-            throws IOException, InterruptedException {
+    private static Machine start(LocalSwarm swarm, Role role, String... keys) throws IOException, InterruptedException {
         return swarm.start(role, role.text(), profile -> {
             profile.set("quic.port=0").set("cluster.eventBus=false");
             List.of(keys).forEach(profile::set);

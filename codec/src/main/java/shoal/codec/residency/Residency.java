@@ -36,7 +36,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
 
     private final NodeId self;
     private final long boot;
-    private final long memoryBytes;
+    private long memoryBytes;
     private final List<ResidencyEffect> effects = new ArrayList<>();
     private final Neighbours neighbours = new Neighbours();
     private final LastUses uses = new LastUses();
@@ -70,6 +70,12 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         steward = new Steward(self, boot, uses);
         admissions = new Admissions(self, uses, effects::add);
         runners = new OwnRunners(self, effects::add);
+    }
+
+    /** The machine gives so much to models from now on. The others hear of it after the next input. */
+    public void offer(long bytes) {
+        memoryBytes = bytes;
+        neighbours.tellAll(false);
     }
 
     /** What this machine would tell another now. */

@@ -69,11 +69,12 @@ public final class ApiVerticle extends VerticleBase {
     private final @Nullable String key;
     private final Duration keepAlive;
     private PeerRoute peerRoute;
+    private ServerKeys serverKeys;
     private Entrance entrance;
     private Supplier<Profile> coordinating;
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
-    private boolean isMachine;
+    private boolean hasRoster;
     private @Nullable PeopleBook people;
     private @Nullable ShardStore store;
     private Supplier<ModelList> listed = () -> new ModelList(List.of());
@@ -101,18 +102,28 @@ public final class ApiVerticle extends VerticleBase {
         this.key = key;
         this.keepAlive = keepAlive;
         peerRoute = new PeerRoute(bus, profile, null, () -> 0);
-        entrance = new Entrance(endpoint, bus, profile, new ServerKeys(settings), null);
+        serverKeys = new ServerKeys(settings);
+        entrance = new Entrance(endpoint, bus, profile, serverKeys, null);
         coordinating = () -> profile;
     }
 
     /**
      * Call it before the verticle is deployed.
      *
+     * @param files from which pages may copy the listed models
      * @param tracker of this process, which the page is told of
      * @param tlsPort of that tracker at present, or 0
      * @param ofCoordinators the profile of the machine's coordinators at present
      */
-    public ApiVerticle inMachine(@Nullable URI tracker, IntSupplier tlsPort, Supplier<Profile> ofCoordinators) {
+    public ApiVerticle inMachine(
+            ShardStore files,
+            ServerKeys keys,
+            @Nullable URI tracker,
+            IntSupplier tlsPort,
+            Supplier<Profile> ofCoordinators) {
+        store = files;
+        serverKeys = keys;
+        entrance = new Entrance(endpoint, bus, profile, keys, null);
         peerRoute = new PeerRoute(bus, profile, tracker, tlsPort);
         coordinating = ofCoordinators;
         return this;
@@ -124,28 +135,17 @@ public final class ApiVerticle extends VerticleBase {
         return this;
     }
 
-    /** Call it before the verticle is deployed. @param hasRoster whether its swarm has invitations and loads on demand */
-    public ApiVerticle withRoster(boolean hasRoster) {
-        isMachine = hasRoster;
-        return this;
+    /** Makes it the server of a swarm with invitations, people and a list of models. Call it after {@link #inMachine}. */
+    public ApiVerticle withRoster(Entrance.Machine machine) {
+        hasRoster = true;
+        listed = () -> machine.book().models().list();
+        entrance = new Entrance(endpoint, bus, profile, serverKeys, machine);
+        return serving(machine.book().people());
     }
 
     /** Call it before the verticle is deployed. @param given null in a role's process */
     public ApiVerticle serving(@Nullable PeopleBook given) {
         people = given;
-        return this;
-    }
-
-    /** Pages may copy the listed models from this store. Call it before the verticle is deployed. */
-    public ApiVerticle copyingFrom(ShardStore given, Supplier<ModelList> models) {
-        listed = models;
-        store = given;
-        return this;
-    }
-
-    /** Call it before the verticle is deployed. @param machine null in a role's process */
-    public ApiVerticle reachedWith(ServerKeys keys, Entrance.@Nullable Machine machine) {
-        entrance = new Entrance(endpoint, bus, profile, keys, machine);
         return this;
     }
 
@@ -195,7 +195,7 @@ public final class ApiVerticle extends VerticleBase {
         if (people != null) {
             stopListening = people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
         }
-        var pictures = new Pictures(bus, inner, isMachine);
+        var pictures = new Pictures(bus, inner, hasRoster);
         var bodies = new JsonBodies(vertx, pictures::user);
         var proxy = new ProxyClient(
                 endpoint, pictures, own, metrics, profile.cluster().name());
@@ -204,7 +204,7 @@ public final class ApiVerticle extends VerticleBase {
                 pictures,
                 proxy,
                 own,
-                new OnDemand(bus, isMachine, keepAlive, settings.keepAliveSeconds()),
+                new OnDemand(bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
                 new Meter(people));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
@@ -233,15 +233,15 @@ public final class ApiVerticle extends VerticleBase {
         new LlamaCppRoutes(models, generator, coordinating.get().coordinator().sequences()).mount(router);
         new EmbeddingRoutes(models, bodies, metrics).mount(router);
         new ExpertPredictorRoutes(models).mount(router);
-        new ModelRoutes(environment.localSecret(), bus, bodies, rights, isMachine).mount(router);
-        router.get("/v1/shoal/catalogue").handler(new CatalogueRoute(vertx, bus, isMachine)::answer);
+        new ModelRoutes(environment.localSecret(), bus, bodies, rights, hasRoster).mount(router);
+        router.get("/v1/shoal/catalogue").handler(new CatalogueRoute(vertx, bus)::answer);
         router.post("/v1/shoal/documents").handler(generator.pdfs()::answer);
 
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
         peerRoute.mount(router, pictures);
         new CopyRoutes(bus, store, listed, pictures, profile).mount(router, peerRoute, bodies);
-        new MemberRoutes(bus, bodies, rights, profile, isMachine).mount(router);
+        new MemberRoutes(bus, bodies, rights, profile, hasRoster).mount(router);
         mounted = router.getRoutes().subList(guards, router.getRoutes().size());
         mounted.stream()
                 .filter(route -> route.getPath() != null && route.isExactPath())

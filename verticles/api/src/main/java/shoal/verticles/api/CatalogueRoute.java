@@ -22,15 +22,13 @@ final class CatalogueRoute {
 
     private final Vertx vertx;
     private final CommandBus bus;
-    private final boolean isMachine;
 
     /** Requests that come while the machines are asked share that answer. */
     private @Nullable Future<ObjectNode> latest;
 
-    CatalogueRoute(Vertx vertx, CommandBus bus, boolean isMachine) {
+    CatalogueRoute(Vertx vertx, CommandBus bus) {
         this.vertx = vertx;
         this.bus = bus;
-        this.isMachine = isMachine;
     }
 
     void answer(RoutingContext request) {
@@ -49,11 +47,9 @@ final class CatalogueRoute {
 
     /** A role knows no members, and a machine that is still starting takes no orders. The names are of use all the same. */
     private Future<Optional<SwarmCapacity>> survey(List<ModelNeeds> models) {
-        return !isMachine
-                ? Future.succeededFuture(Optional.empty())
-                : bus.give(SwarmCapacity.order(models))
-                        .map(told -> Optional.of(SwarmCapacity.of(told)))
-                        .otherwise(Optional.empty());
+        return bus.give(SwarmCapacity.order(models))
+                .map(told -> Optional.of(SwarmCapacity.of(told)))
+                .otherwise(Optional.empty());
     }
 
     private static ObjectNode list(@Nullable SwarmCapacity swarm) {

@@ -9,6 +9,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
+import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -69,6 +70,25 @@ final class Events {
                                                 each -> each.getKey().toHex(), Map.Entry::getValue)))));
     }
 
+    void ready(Machine machine) {
+        QuicEndpoint quic = machine.running().peers();
+        var fields = new LinkedHashMap<String, Object>();
+        fields.put("role", machine.membership().role().text());
+        fields.put("id", quic.nodeId().toHex());
+        fields.put("pid", ProcessHandle.current().pid());
+        fields.put("quic", quic.advertised().getFirst().toString());
+        if (machine.api() instanceof String api) {
+            fields.put("api", api);
+        }
+        if (machine.tracker() instanceof OwnTracker tracker) {
+            fields.put("tracker", tracker.addresses().getFirst().toString());
+        }
+        if (machine.compute() instanceof ComputePart compute) {
+            fields.put("kernels", compute.stages().kernelsName());
+        }
+        emit("ready", fields);
+    }
+
     /** The demo shows these numbers, and programs that read the lines rely on them. */
     private static int stepNumber(Milestone milestone) {
         return switch (milestone) {
@@ -104,7 +124,7 @@ final class Events {
                 .toList();
     }
 
-    void emit(String event, Map<String, ?> fields) {
+    private void emit(String event, Map<String, ?> fields) {
         var object = new LinkedHashMap<String, Object>();
         object.put("event", event);
         object.putAll(fields);

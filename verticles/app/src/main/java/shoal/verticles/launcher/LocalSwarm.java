@@ -4,13 +4,15 @@ import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -26,12 +28,11 @@ import shoal.verticles.environment.Environment;
  * the others join it.
  */
 public final class LocalSwarm implements AutoCloseable {
-    private static final Duration END_BOUND = Duration.ofSeconds(10);
 
     private final Environment environment;
     private final Path directory;
     private final String software;
-    private final LinkedHashMap<RoleProcess, Thread> running = new LinkedHashMap<>();
+    private final List<Machine> running = new ArrayList<>();
     private final CompletableFuture<Boolean> failed = new CompletableFuture<>();
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
 
@@ -51,7 +52,7 @@ public final class LocalSwarm implements AutoCloseable {
      * @param name of its store
      * @param settings changes its profile
      */
-    public RoleProcess start(Role role, String name, Consumer<ProfileReader> settings)
+    public Machine start(Role role, String name, Consumer<ProfileReader> settings)
             throws IOException, InterruptedException {
 
         var reader = environment
@@ -67,32 +68,21 @@ public final class LocalSwarm implements AutoCloseable {
         settings.accept(reader);
         Path store = directory.resolve(name);
         Profile profile = reader.storeDirectory(store).read();
-        var process = new RoleProcess(environment, profile, role, software, false);
-
-        process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
-        running.put(process, Thread.ofPlatform().name(name).start(() -> {
-            try {
-                process.run(false);
-            } catch (IOException | InterruptedException | RuntimeException | LinkageError failure) {
-                // One that never came up is the concern of whoever started it.
-                if (!process.ready().completeExceptionally(failure)) {
-                    failed.completeExceptionally(failure);
-                }
-            }
-        }));
+        var probes = new Machine.Probes(
+                UnaryOperator.identity(), aroundKernels.getOrDefault(name, UnaryOperator.identity()));
+        var machine = new Machine(environment, profile, new RoleMembership(role), software, probes);
+        running.add(machine);
+        machine.failure().thenAccept(why -> failed.completeExceptionally(new IOException(why)));
         try {
-            await(process.ready());
+            machine.start();
         } catch (IOException | RuntimeException failure) {
-            if (process.ready().isCompletedExceptionally()) {
-                running.remove(process);
-            }
+            stop(machine);
             throw failure;
         }
-
         if (role == Role.RENDEZVOUS) {
-            bootstrap = process.running().peers().here();
+            bootstrap = machine.running().peers().here();
         }
-        return process;
+        return machine;
     }
 
     /** Lets a bench stand between the role that will be started under this name and its kernels. */
@@ -106,14 +96,14 @@ public final class LocalSwarm implements AutoCloseable {
     }
 
     /** Waits until a coordinator takes requests, and returns its model's name. */
-    public String awaitServing(RoleProcess coordinator) throws IOException, InterruptedException {
+    public String awaitServing(Machine coordinator) throws IOException, InterruptedException {
         return await(coordinator.served());
     }
 
     /** Ends one role, and waits for that. */
-    public void stop(RoleProcess process) throws InterruptedException {
-        process.end();
-        Objects.requireNonNull(running.remove(process)).join(END_BOUND);
+    public void stop(Machine machine) {
+        running.remove(machine);
+        machine.close();
     }
 
     private <T> T await(CompletableFuture<T> event) throws IOException, InterruptedException {
@@ -139,13 +129,13 @@ public final class LocalSwarm implements AutoCloseable {
 
     @Override
     public void close() {
-        running.reversed().keySet().forEach(RoleProcess::end);
-        try {
-            for (Thread thread : running.values()) {
-                thread.join(END_BOUND);
-            }
-        } catch (InterruptedException interrupted) {
-            Thread.currentThread().interrupt();
+        closeTogether(running.reversed());
+    }
+
+    /** In turn, each would wait for the bus to hand its data to the others. */
+    public static void closeTogether(Collection<Machine> machines) {
+        try (var threads = Executors.newCachedThreadPool()) {
+            machines.forEach(machine -> threads.execute(machine::close));
         }
     }
 }

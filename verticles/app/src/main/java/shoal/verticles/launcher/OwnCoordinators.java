@@ -24,7 +24,7 @@ import shoal.verticles.wake.Sleepers;
 /** The coordinators that run in a process: one for the role, and on a machine one for each loaded model. Changing them blocks. */
 public final class OwnCoordinators {
     private final Environment environment;
-    private final RoleProcess.Running process;
+    private final Machine.Running process;
     private final Tracer tracer;
     private final GroupOrders groups = new GroupOrders();
     private final List<Deployed> running = new CopyOnWriteArrayList<>();
@@ -33,7 +33,7 @@ public final class OwnCoordinators {
 
     private record Deployed(String file, Coordination wish, CommandBus bus, List<String> deployments) {}
 
-    OwnCoordinators(Environment environment, RoleProcess.Running process, Tracer tracer) {
+    OwnCoordinators(Environment environment, Machine.Running process, Tracer tracer) {
         this.environment = environment;
         this.process = process;
         this.tracer = tracer;
@@ -78,7 +78,7 @@ public final class OwnCoordinators {
 
     public synchronized void stop(ResidencyEffect.Stop order) {
         find(order.file()).ifPresent(each -> {
-            RoleProcess.await(each.bus().ask(Addresses.RETIRE, order).otherwiseEmpty());
+            Machine.await(each.bus().ask(Addresses.RETIRE, order).otherwiseEmpty());
             undeploy(each);
         });
     }

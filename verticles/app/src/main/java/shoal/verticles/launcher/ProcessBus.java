@@ -29,7 +29,7 @@ import shoal.verticles.quic.QuicEndpoint;
  * founds it when a role or a program comes that wants it.
  */
 final class ProcessBus {
-    private static final Logger LOG = LoggerFactory.getLogger(RoleProcess.class);
+    private static final Logger LOG = LoggerFactory.getLogger(Machine.class);
 
     private final Environment environment;
     private final Profile profile;
@@ -79,7 +79,7 @@ final class ProcessBus {
     }
 
     private Cluster join(OwnAddresses.Choice own, List<Endpoint> members, @Nullable ClusterSecret shared) {
-        return RoleProcess.await(Cluster.join(
+        return Machine.await(Cluster.join(
                 new VertxOptions().setPreferNativeTransport(true),
                 new Cluster.Settings(
                         self,
@@ -97,7 +97,7 @@ final class ProcessBus {
     }
 
     /** Has envelopes carried, by the bus where it reaches and by QUIC elsewhere. */
-    EnvelopeStreams carry(RoleProcess.Running process) {
+    EnvelopeStreams carry(Machine.Running process) {
         QuicEndpoint quic = process.peers();
         var streams = new EnvelopeStreams(
                 quic,
@@ -116,7 +116,7 @@ final class ProcessBus {
         return streams;
     }
 
-    private void attach(RoleProcess.Running process, EnvelopeStreams streams, Cluster joined, OwnAddresses.Choice own) {
+    private void attach(Machine.Running process, EnvelopeStreams streams, Cluster joined, OwnAddresses.Choice own) {
         QuicEndpoint quic = process.peers();
         process.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
         quic.askForBus();
@@ -132,7 +132,7 @@ final class ProcessBus {
     }
 
     /** Founds the bus, once. If that fails, roles take their commands by QUIC. Any thread may call it. */
-    synchronized Future<?> open(RoleProcess.Running process, EnvelopeStreams streams) {
+    synchronized Future<?> open(Machine.Running process, EnvelopeStreams streams) {
         if (opening == null) {
             Promise<Cluster> founded = Promise.promise();
             // On a worker, the second Vert.x and its verticles would be tied to the caller's context.
@@ -150,7 +150,7 @@ final class ProcessBus {
         return opening;
     }
 
-    private Cluster found(RoleProcess.Running process, EnvelopeStreams streams) throws IOException {
+    private Cluster found(Machine.Running process, EnvelopeStreams streams) throws IOException {
         OwnAddresses.Choice own = new OwnAddresses(profile).choose(null);
         // The bus carries commands, and loopback is open to every account and every forwarder.
         Cluster joined =
@@ -162,7 +162,7 @@ final class ProcessBus {
             }
             cluster = joined;
         }
-        RoleProcess.await(BusBridge.open(vertx, process.bus(), joined, self));
+        Machine.await(BusBridge.open(vertx, process.bus(), joined, self));
         attach(process, streams, joined, own);
         return joined;
     }

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import java.util.stream.Stream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -20,14 +21,14 @@ import shoal.codec.gguf.GgmlType;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.RoundTrips;
 
 /** Asks each member for its capacity, and answers for this one. It needs neither a model nor a coordinator. One event loop. */
-record CapacitySurvey(RoleProcess.Running node, SwarmBook book) {
+record CapacitySurvey(Machine.Running node, IntSupplier threads, SwarmBook book) {
     private static final Duration CALL_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration MEASURING_TIMEOUT = Duration.ofSeconds(30);
 
@@ -89,7 +90,7 @@ record CapacitySurvey(RoleProcess.Running node, SwarmBook book) {
                             .map(type ->
                                     node.bus().ask(Addresses.PROBE_SPEED, type).map(speed -> speeds.put(type, speed)))
                             .toList())
-                    .map(_ -> told.measured(node.profile().compute().threadCount(), speeds));
+                    .map(_ -> told.measured(threads.getAsInt(), speeds));
         });
     }
 

@@ -28,8 +28,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.launcher.Coordination;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.OwnCoordinators;
-import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 
@@ -55,7 +55,7 @@ final class LoadingVerticle extends VerticleBase {
         Coordination of(SwarmModel model, ResidencyEffect.Start task) throws IOException;
     }
 
-    LoadingVerticle(RoleProcess process, SwarmBook book, Coordinations coordinations) {
+    LoadingVerticle(Machine process, SwarmBook book, Coordinations coordinations) {
         this.book = book;
         this.coordinations = coordinations;
         peers = process.running().peers();

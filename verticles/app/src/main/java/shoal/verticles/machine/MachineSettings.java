@@ -20,49 +20,62 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.ApiKey;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.SwarmBook;
+import tools.jackson.databind.node.BooleanNode;
 
 /**
  * What the user chose for this machine.
  *
  * @param store holds the swarm's roster, the settings, and the store of the machine's key and files
- * @param keys is applied to the shipped profiles
- * @param profile of these keys alone; without one, the machine listens on all addresses
+ * @param profile of the user's keys alone; without one, the machine listens on all addresses
+ * @param ofSwarm those of the user's keys that the owner signs for the whole swarm
+ * @param opensBus whether the clustered event bus starts at once, and not only when a role comes
+ * @param doubts about values that are hardly what their user meant
  */
 public record MachineSettings(
-        Environment environment,
         Path store,
         String software,
         String machineName,
-        Consumer<ProfileReader> keys,
-        Profile profile) {
+        Profile profile,
+        Map<String, String> ofSwarm,
+        boolean opensBus,
+        List<String> doubts) {
     private static final int FIRST_NODE_PORT = 52_000;
     private static final int NODE_PORTS = 8_000;
     private static final int TRIES = 100;
 
-    /** @throws ProfileException for a key that the schema refuses */
-    public MachineSettings(
+    /**
+     * Reads what the user has typed and saved.
+     *
+     * @throws ProfileException for a key that the schema refuses
+     */
+    public static MachineSettings read(
             Environment environment, Path store, String software, String machineName, Consumer<ProfileReader> keys) {
-        this(
-                environment,
+        ProfileReader reader = defaults(environment);
+        keys.accept(reader);
+        return new MachineSettings(
                 store,
                 software,
                 machineName,
-                keys,
-                reader(environment, keys).read());
+                reader.storeDirectory(SwarmBook.files(store)).read(),
+                SettingScope.forCharter(reader),
+                reader.isSet("cluster.eventBus"),
+                SettingNames.COMMON.stream()
+                        .map(each -> ProfileReader.missingUnit(each.getValue(), reader.value(each.getValue())))
+                        .filter(doubt -> !doubt.isEmpty())
+                        .toList());
     }
 
     public MachineSettings named(String name) {
-        return new MachineSettings(environment, store, software, name, keys, profile);
-    }
-
-    /** Those of the user's keys that the owner signs for the whole swarm. */
-    public Map<String, String> ofSwarm() {
-        return SettingScope.forCharter(reader(environment, keys));
+        return new MachineSettings(store, software, name, profile, ofSwarm, opensBus, doubts);
     }
 
     /** The keys of a user who has chosen nothing. */
     public static ProfileReader defaults(Environment environment) {
-        return environment.profileReader().set("quic.host=0.0.0.0").set("quic.port=" + InvitationCode.USUAL_PORT);
+        return environment
+                .profileReader()
+                .set("torrent.enabled=true")
+                .set("quic.host=0.0.0.0")
+                .set("quic.port=" + InvitationCode.USUAL_PORT);
     }
 
     /** @throws ProfileException for a value with which the machine would not start, whatever its network is then */
@@ -82,34 +95,19 @@ public record MachineSettings(
         profile.store().lookInPaths();
     }
 
-    /** Values that the machine starts with, and that are hardly what their user meant. */
-    public List<String> doubts() {
-        ProfileReader reader = reader(environment, keys);
-        return SettingNames.COMMON.stream()
-                .map(each -> ProfileReader.missingUnit(each.getValue(), reader.value(each.getValue())))
-                .filter(doubt -> !doubt.isEmpty())
-                .toList();
-    }
-
-    private static ProfileReader reader(Environment environment, Consumer<ProfileReader> keys) {
-        ProfileReader reader = defaults(environment);
-        keys.accept(reader);
-        return reader;
-    }
-
-    /** The same with torrent.public. */
+    /** The same after the user has answered the question for --public with yes. */
     public MachineSettings inPublic() {
+        return switchedOn("torrent.public");
+    }
+
+    private MachineSettings switchedOn(String key) {
         return new MachineSettings(
-                environment, store, software, machineName, keys.andThen(reader -> reader.set("torrent.public=true")));
+                store, software, machineName, profile.withSetting(key, BooleanNode.TRUE), ofSwarm, opensBus, doubts);
     }
 
     /** The store of the machine's files, where a link's model is fetched to. */
     public Path files() {
         return SwarmBook.files(store);
-    }
-
-    boolean isSet(String key) {
-        return reader(environment, keys).isSet(key);
     }
 
     /** @throws ProfileException if the swarm is private and this machine would announce its models */
@@ -142,14 +140,7 @@ public record MachineSettings(
 
     /** The same with tracker.enabled, if wanted.  Only the owner's machine acts on that key. @throws ProfileException for a wrong origin or host */
     public MachineSettings withTracker(boolean wanted) {
-        var chosen = wanted
-                ? new MachineSettings(
-                        environment,
-                        store,
-                        software,
-                        machineName,
-                        keys.andThen(reader -> reader.option("--tracker", "tracker.enabled", true)))
-                : this;
+        MachineSettings chosen = wanted ? switchedOn("tracker.enabled") : this;
         Profile.Tracker tracker = chosen.profile().tracker();
         if (tracker.enabled()) {
             tracker.allowedOrigins();

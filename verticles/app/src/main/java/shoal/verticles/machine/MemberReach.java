@@ -34,26 +34,26 @@ final class MemberReach implements AddressWatch.Listener {
 
     private final MachineSettings settings;
     private final SwarmBook book;
-    private final MachineProcess machine;
+    private final RosterMembership membership;
     private final Announcement announcement;
     private int searches;
     private long nextSearchNanos = System.nanoTime() + SEARCHES.nanos(0);
 
-    MemberReach(Environment environment, MachineSettings settings, SwarmBook book, MachineProcess machine) {
+    MemberReach(Environment environment, MachineSettings settings, SwarmBook book, RosterMembership membership) {
         announcement = new Announcement(environment);
         this.settings = settings;
         this.book = book;
-        this.machine = machine;
+        this.membership = membership;
     }
 
     @Override
     public void look(InetAddress own, boolean isNew) throws IOException {
-        QuicEndpoint quic = machine.endpoint().orElse(null);
+        QuicEndpoint quic = membership.machine().endpoint().orElse(null);
         if (quic == null) {
             return;
         }
         if (isNew) {
-            quic.advertise(settings.addresses(machine.port()));
+            quic.advertise(settings.addresses(membership.port()));
         }
         Set<NodeId> connected = Blocking.await(quic.connected()).stream()
                 .map(PeerConnection::id)
@@ -69,7 +69,7 @@ final class MemberReach implements AddressWatch.Listener {
                     .distinct()
                     .toList();
             if (searches == 0 && successors.contains(book.machine())) {
-                announcement.begin(own, book, machine.port());
+                announcement.begin(own, book, membership.port());
             }
             successors.stream()
                     .filter(id -> !id.equals(book.machine()) && !connected.contains(id))

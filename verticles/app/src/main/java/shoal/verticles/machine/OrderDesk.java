@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -19,9 +20,9 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.environment.Environment;
+import shoal.verticles.config.ProfileException;
 import shoal.verticles.identity.LocalProof;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.MemberOrder;
@@ -38,24 +39,29 @@ final class OrderDesk extends VerticleBase {
     /** The process ends with the membership, so the answer gets a head start. */
     private static final Duration LAST_ANSWER = Duration.ofMillis(300);
 
-    private final Environment environment;
-    private final RoleProcess.Running node;
+    /** The keys that {@link Machine#change} applies. */
+    private static final Set<String> LIVE_KEYS = Set.of(
+            "store.quotaBytes",
+            "api.keepAliveSeconds",
+            "compute.memoryBytes",
+            "compute.threads",
+            "compute.device",
+            "compute.deviceLayers");
+
+    private final Machine machine;
+    private final CapacitySurvey survey;
+    private final Machine.Running node;
     private final SwarmBook book;
     private final SwarmView view;
     private final Departure departure;
     private final CompletionStage<?> started;
 
     /** @param started completes once the console has said how the start went */
-    OrderDesk(
-            Environment environment,
-            RoleProcess.Running node,
-            SwarmBook book,
-            SwarmView view,
-            Departure departure,
-            CompletionStage<?> started) {
-        this.environment = environment;
+    OrderDesk(Machine machine, SwarmBook book, SwarmView view, Departure departure, CompletionStage<?> started) {
+        this.machine = machine;
         this.started = started;
-        this.node = node;
+        node = machine.running();
+        survey = new CapacitySurvey(node, () -> machine.profile().compute().threadCount(), book);
         this.book = book;
         this.view = view;
         this.departure = departure;
@@ -63,7 +69,7 @@ final class OrderDesk extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        new CapacitySurvey(node, book).answerMembers();
+        survey.answerMembers();
         node.bus().answerLocally(Addresses.ORDER, this::carryOut);
         return Future.succeededFuture();
     }
@@ -76,7 +82,7 @@ final class OrderDesk extends VerticleBase {
             case Order.Members() -> view.members().map(roster -> new Reply.Members(roster, book.isAdministrator()));
             case Order.Page() -> Future.succeededFuture(page());
             case Order.Started() -> Future.fromCompletionStage(started, context).map(new Reply.Done());
-            case Order.Capacities(List<String> types) -> new CapacitySurvey(node, book).all(types);
+            case Order.Capacities(List<String> types) -> survey.all(types);
             case Order.Header(String model) -> header(model).map(Reply.Header::new);
             case Order.Invite invite -> vertx.executeBlocking(() -> invite(invite));
             case Order.Withdraw(List<String> tickets) ->
@@ -102,10 +108,10 @@ final class OrderDesk extends VerticleBase {
                     new Administrator(book).configure(key, value.toString());
                     return new Reply.Done();
                 });
-            case Order.Setting(String key, JsonNode value) ->
-                vertx.executeBlocking(() -> new Reply.Setting(apply(key, value)));
+            case Order.Setting(String key, JsonNode value) -> vertx.executeBlocking(() -> apply(key, value), false);
             case Order.Variables() ->
-                Future.succeededFuture(new Reply.Variables(new Variables(environment.variables()).ofDownloads()));
+                Future.succeededFuture(
+                        new Reply.Variables(new Variables(machine.environment().variables()).ofDownloads()));
         };
     }
 
@@ -113,24 +119,22 @@ final class OrderDesk extends VerticleBase {
         return vertx.executeBlocking(act).map(member -> new Reply.Named(member.name()));
     }
 
-    /** Returns false for a setting that only a new start can apply. */
-    private boolean apply(String key, JsonNode value) throws IOException {
-        if (key.equals("store.quotaBytes")) {
-            node.store().limit(value.asLong());
-            if (value.asLong() == 0) {
-                node.store().keepReserve();
+    private Reply.Setting apply(String key, JsonNode value) throws IOException {
+        if (LIVE_KEYS.contains(key)) {
+            try {
+                machine.change(profile -> profile.withSetting(key, value));
+            } catch (ProfileException refused) {
+                return new Reply.Setting(false, refused.getMessage());
             }
-        } else if (key.equals("api.keepAliveSeconds")) {
-            node.bus().tell(Addresses.KEEP_ALIVE, value.asInt());
         } else if (SettingScope.of(key) == SettingScope.SWARM
                 && book.isOwner()
                 && !book.roster().charter().isPrivate()) {
             new Administrator(book)
                     .amend(charter -> charter.withSetting(key, value.toString())); // The models load anew.
         } else {
-            return false;
+            return new Reply.Setting(false, null);
         }
-        return true;
+        return new Reply.Setting(true, null);
     }
 
     /** Where a file with the model's header lies; empty if no machine has sent it in time. */
@@ -153,7 +157,7 @@ final class OrderDesk extends VerticleBase {
     }
 
     private Reply.Page page() {
-        String file = node.profile().api().keyFile();
+        String file = machine.profile().api().keyFile();
         return new Reply.Page(
                 view.page(),
                 view.page() instanceof String page ? LocalProof.ownPage(page) : null,

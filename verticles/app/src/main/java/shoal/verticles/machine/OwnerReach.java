@@ -32,7 +32,7 @@ final class OwnerReach implements AddressWatch.Listener {
     private final Environment environment;
     private final MachineSettings settings;
     private final SwarmBook book;
-    private final MachineProcess machine;
+    private final RosterMembership membership;
     private final int port;
     private final boolean mapsPort;
     private final CompletableFuture<String> router = new CompletableFuture<>();
@@ -46,14 +46,14 @@ final class OwnerReach implements AddressWatch.Listener {
             Environment environment,
             MachineSettings settings,
             SwarmBook book,
-            MachineProcess machine,
+            RosterMembership membership,
             boolean mapsPort) {
         this.environment = environment;
         announcement = new Announcement(environment);
         this.settings = settings;
         this.book = book;
-        this.machine = machine;
-        port = machine.port();
+        this.membership = membership;
+        port = membership.port();
         this.mapsPort = mapsPort;
     }
 
@@ -125,7 +125,7 @@ final class OwnerReach implements AddressWatch.Listener {
     private synchronized void publish() throws IOException {
         PortMapping open = mapping;
         List<Endpoint> all = addresses(settings.addresses(port), open == null ? null : open.outside());
-        machine.endpoint().ifPresent(quic -> quic.advertise(all));
+        membership.machine().endpoint().ifPresent(quic -> quic.advertise(all));
         new Administrator(book).amend(charter -> charter.withAddresses(all));
     }
 

@@ -7,6 +7,7 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.member.Charter;
+import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import tools.jackson.core.JacksonException;
@@ -73,16 +74,19 @@ public enum SettingScope {
                 .collect(Collectors.toMap(key -> key, key -> owners.value(key).toString()));
     }
 
-    /** Sets a charter's keys. The owner may run a newer Shoal, so what this one does not know is passed over. */
-    static void apply(Charter charter, ProfileReader reader) {
-        charter.settings().forEach((key, json) -> {
-            if (isUsable(key, json)) {
-                reader.option("the roster", key, JsonMapper.shared().readTree(json));
+    /** The profile with a charter's keys. The owner may run a newer Shoal, so what this one does not know is passed over. */
+    static Profile apply(Charter charter, Profile own) {
+        Profile profile = own;
+        for (Map.Entry<String, String> each : charter.settings().entrySet()) {
+            if (isUsable(each.getKey(), each.getValue())) {
+                profile = profile.withSetting(each.getKey(), JsonMapper.shared().readTree(each.getValue()));
             } else {
                 LOG.warn(
-                        "the swarm's setting {} does not hold while this machine coordinates. Update Shoal here.", key);
+                        "the swarm's setting {} does not hold while this machine coordinates. Update Shoal here.",
+                        each.getKey());
             }
-        });
+        }
+        return profile;
     }
 
     /** Those of a charter's keys that this version can apply. */

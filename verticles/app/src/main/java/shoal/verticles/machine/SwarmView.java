@@ -18,7 +18,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.CoordinatorPages;
 import shoal.verticles.config.Profile;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
@@ -36,18 +36,20 @@ public final class SwarmView {
     private final @Nullable String page;
     private final Profile.Api api;
 
-    SwarmView(RoleProcess.Running node, SwarmBook book, @Nullable String page, String software) {
+    SwarmView(Machine machine, SwarmBook book, @Nullable String page, String software) {
+        Machine.Running node = machine.running();
         this.software = software;
         this.book = book;
         this.page = page;
-        api = node.profile().api();
+        api = machine.profile().api();
         peers = node.peers();
         bus = node.bus();
         loop = peers.vertx().getOrCreateContext();
     }
 
     /** Null on a machine that may not ask. */
-    @Nullable String page() {
+    @Nullable
+    String page() {
         return page;
     }
 

@@ -26,7 +26,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.AsUser;
 import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -39,7 +39,7 @@ final class ImageRoutesTest {
     private static HttpServer web;
     private static LocalSwarm swarm;
     private static URI base;
-    private static RoleProcess coordinator;
+    private static Machine coordinator;
     private static JsonNode reference;
 
     @BeforeAll

@@ -39,7 +39,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -74,11 +74,11 @@ final class RoutesTest {
                 .forEach(reader::set);
         swarm.start(Role.RENDEZVOUS, "rendezvous", apart.andThen(reader -> reader.set("store.seedDirectory=" + seeds)));
         swarm.start(Role.NODE, "node", apart.andThen(reader -> reader.set("compute.contextLength=400")));
-        RoleProcess coordinator = swarm.start(
+        Machine coordinator = swarm.start(
                 Role.COORDINATOR,
                 "coordinator",
                 apart.andThen(reader -> reader.set("coordinator.model=Stories-Q8_0.gguf")));
-        RoleProcess other = swarm.start(
+        Machine other = swarm.start(
                 Role.COORDINATOR, "other", apart.andThen(reader -> reader.set("coordinator.model=other.gguf")));
         swarm.awaitServing(coordinator);
         swarm.awaitServing(other);

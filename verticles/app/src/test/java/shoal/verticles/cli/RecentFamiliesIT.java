@@ -37,7 +37,8 @@ import shoal.verticles.TinyModels;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
+import shoal.verticles.launcher.RoleMembership;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.store.ModelSplitter;
 import tools.jackson.databind.JsonNode;
@@ -134,9 +135,9 @@ final class RecentFamiliesIT {
         start(directory.resolve("seeds"), 3);
         for (JsonNode model : models) {
             String name = model.path("name").asString();
-            RoleProcess coordinator = coordinatorHere(name);
+            Machine coordinator = coordinatorHere(name);
             try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
-                coordinator.begin();
+                coordinator.start();
                 try (var api = new Streams(coordinator.api(), 0)) {
                     api.awaitHealth();
                 }
@@ -164,7 +165,7 @@ final class RecentFamiliesIT {
     }
 
     /** It runs in this JVM, since a process for each model would cost more than all the answers. */
-    private RoleProcess coordinatorHere(String model) throws IOException {
+    private Machine coordinatorHere(String model) throws IOException {
         var profile = new ProfileReader()
                 .file(Program.REPOSITORY.resolve("config/coordinator.json"))
                 .storeDirectory(directory.resolve(model))
@@ -173,7 +174,7 @@ final class RecentFamiliesIT {
                 .set("bootstrap=" + bootstrap)
                 .set("coordinator.nodes=" + nodes.size())
                 .set("coordinator.model=" + model);
-        return new RoleProcess(Environment.ofProcess(), profile.read(), Role.COORDINATOR, "test", false);
+        return new Machine(Environment.ofProcess(), profile.read(), new RoleMembership(Role.COORDINATOR), "test");
     }
 
     @ParameterizedTest

@@ -8,7 +8,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 
 /** Asks a coordinator's HTTP server as another coordinator does for its client. Bodies are written with single quotes. */
-public record AsUser(RoleProcess.Running coordinator, String user) {
+public record AsUser(Machine.Running coordinator, String user) {
     /** @param body empty for a GET */
     public String ask(String path, String body) {
         var ask = new Frame.DoorAsk(

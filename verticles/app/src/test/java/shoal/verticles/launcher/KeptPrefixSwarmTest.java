@@ -70,7 +70,7 @@ class KeptPrefixSwarmTest {
 
     private final CapturedLog log = new CapturedLog();
     private URI completions;
-    private RoleProcess coordinator;
+    private Machine coordinator;
     private Path model;
 
     @BeforeEach
@@ -250,7 +250,7 @@ class KeptPrefixSwarmTest {
         return swarm;
     }
 
-    private static RoleProcess start(LocalSwarm swarm, Role role, String name, String... keys) throws Exception {
+    private static Machine start(LocalSwarm swarm, Role role, String name, String... keys) throws Exception {
         return swarm.start(role, name, profile -> {
             profile.set("quic.port=0")
                     .set("cluster.name=kept-prefixes")

@@ -11,11 +11,9 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Iterator;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -48,17 +46,17 @@ class LastNodeTest {
     @TempDir
     Path directory;
 
-    private final Map<RoleProcess, Future<?>> running = new LinkedHashMap<>();
+    private final List<Machine> running = new ArrayList<>();
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final CapturedLog log = new CapturedLog();
-    private RoleProcess coordinator;
+    private Machine coordinator;
 
     @AfterEach
     void close() {
         http.shutdownNow();
-        running.keySet().forEach(RoleProcess::end);
+        LocalSwarm.closeTogether(running);
         threads.close();
         log.close();
     }
@@ -72,7 +70,7 @@ class LastNodeTest {
         Path plain = Files.writeString(directory.resolve("plain"), KEY);
         Path windows = Files.writeString(directory.resolve("windows"), KEY + "\r\n", StandardCharsets.UTF_16);
         start(Role.RENDEZVOUS, plain, "store.seedDirectory=" + seeds);
-        RoleProcess node = start(Role.NODE, plain);
+        Machine node = start(Role.NODE, plain);
         coordinator = start(
                 Role.COORDINATOR,
                 windows,
@@ -86,7 +84,7 @@ class LastNodeTest {
                 .body();
         assertTrue(metrics.contains("\nshoal_hop_seconds_sum{"), metrics);
 
-        end(node);
+        node.close();
         log.awaitLine("node .* is lost.*");
         HttpResponse<Stream<String>> whole = complete(false);
         assertEquals(503, whole.statusCode());
@@ -99,9 +97,9 @@ class LastNodeTest {
             log.awaitLine(WAITS + ".*");
             assertEquals(429, complete(true).statusCode());
 
-            RoleProcess small = start(Role.NODE, plain, "compute.memoryBytes=6000000");
+            Machine small = start(Role.NODE, plain, "compute.memoryBytes=6000000");
             skipTo(stream, "cannot hold the model");
-            end(small);
+            small.close();
 
             start(Role.NODE, plain);
             assertEquals(3, answer.get().tokens().size());
@@ -109,7 +107,7 @@ class LastNodeTest {
         }
 
         try (var shutdown = new CapturedLog()) {
-            end(coordinator);
+            coordinator.close();
             assertEquals(
                     List.of(),
                     shutdown.rest().stream()
@@ -124,7 +122,7 @@ class LastNodeTest {
         } while (!lines.next().contains(text));
     }
 
-    private RoleProcess start(Role role, Path secret, String... keys) throws Exception {
+    private Machine start(Role role, Path secret, String... keys) throws Exception {
         var reader = new ProfileReader()
                 .file(ShippedProfile.write(role.text(), directory))
                 .storeDirectory(directory.resolve(role.text()))
@@ -139,18 +137,10 @@ class LastNodeTest {
             reader.set("bootstrap=" + address(Role.RENDEZVOUS));
         }
         Stream.of(keys).forEach(reader::set);
-        var process = new RoleProcess(Environment.ofProcess(), reader.read(), role, "test", false);
-        running.put(process, threads.submit(() -> {
-            process.run(false);
-            return null;
-        }));
-        process.awaitReady(Duration.ofSeconds(60));
+        var process = new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role), "test");
+        running.add(process);
+        process.start();
         return process;
-    }
-
-    private void end(RoleProcess process) throws Exception {
-        process.end();
-        running.remove(process).get();
     }
 
     private Endpoint address(Role role) throws IOException {

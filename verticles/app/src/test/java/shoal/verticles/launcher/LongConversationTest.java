@@ -42,7 +42,7 @@ class LongConversationTest {
         try (var swarm = new LocalSwarm(Environment.ofProcess(), directory, "test")) {
             start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + seeds);
             start(swarm, Role.NODE, "compute.device=cpu", "compute.threads=1");
-            RoleProcess coordinator = start(swarm, Role.COORDINATOR, "api.port=0");
+            Machine coordinator = start(swarm, Role.COORDINATOR, "api.port=0");
             swarm.awaitServing(coordinator);
             completions = URI.create(coordinator.api() + "/completions");
 
@@ -66,7 +66,7 @@ class LongConversationTest {
         }
     }
 
-    private static RoleProcess start(LocalSwarm swarm, Role role, String... keys) throws Exception {
+    private static Machine start(LocalSwarm swarm, Role role, String... keys) throws Exception {
         return swarm.start(role, role.text(), profile -> {
             // The bus takes the first free port from this one on; the end-to-end tests begin at 5701.
             profile.set("quic.port=0").set("cluster.name=long-conversation").set("cluster.port=15701");

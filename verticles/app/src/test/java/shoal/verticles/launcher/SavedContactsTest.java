@@ -5,13 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -35,20 +32,13 @@ class SavedContactsTest {
     @TempDir
     Path directory;
 
-    private final ExecutorService threads = Executors.newCachedThreadPool();
-    private final List<RoleProcess> all = new ArrayList<>();
+    private final List<Machine> all = new ArrayList<>();
 
-    private record Started(RoleProcess process, Future<?> run, Endpoint address) {
-        void end() throws Exception {
-            process.end();
-            run.get();
-        }
-    }
+    private record Started(Machine process, Endpoint address) {}
 
     @AfterEach
     void close() {
-        all.forEach(RoleProcess::end);
-        threads.close();
+        LocalSwarm.closeTogether(all);
     }
 
     @Test
@@ -69,15 +59,15 @@ class SavedContactsTest {
         Started staying = start(Role.NODE, "staying", bus, bootstrap);
         Started leaving = start(Role.NODE, "leaving", bus, bootstrap);
         await(() -> hasSaved("leaving", staying.address()));
-        leaving.end();
-        rendezvous.end();
+        leaving.process().close();
+        rendezvous.process().close();
 
         Started again = start(Role.NODE, "leaving", bus, namesBootstrap ? bootstrap : "bootstrap=");
         await(() -> hasSaved("staying", again.address()));
 
         Exception stranger = assertThrows(
                 Exception.class,
-                () -> process(Role.NODE, "stranger", bus, "bootstrap=").run(false));
+                () -> process(Role.NODE, "stranger", bus, "bootstrap=").start());
         assertTrue(stranger.getMessage().contains("needs an address to know first"), stranger::toString);
     }
 
@@ -102,7 +92,7 @@ class SavedContactsTest {
         }
     }
 
-    private RoleProcess process(Role role, String store, String... keys) throws Exception {
+    private Machine process(Role role, String store, String... keys) throws Exception {
         var reader = new ProfileReader()
                 .file(ShippedProfile.write(role.text(), directory))
                 .storeDirectory(directory.resolve(store))
@@ -113,20 +103,15 @@ class SavedContactsTest {
                 .set("compute.device=cpu")
                 .set("compute.threads=1");
         Stream.of(keys).forEach(reader::set);
-        return new RoleProcess(Environment.ofProcess(), reader.read(), role, "test", false);
+        return new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role), "test");
     }
 
     private Started start(Role role, String store, String... keys) throws Exception {
-        RoleProcess process = process(role, store, keys);
+        Machine process = process(role, store, keys);
         all.add(process);
-        Future<?> run = threads.submit(() -> {
-            process.run(false);
-            return null;
-        });
-        process.awaitReady(Duration.ofSeconds(60));
+        process.start();
         return new Started(
                 process,
-                run,
                 RunningNote.read(directory.resolve(store)).orElseThrow().quic());
     }
 }

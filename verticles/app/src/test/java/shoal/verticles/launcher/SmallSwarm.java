@@ -11,7 +11,6 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -74,11 +73,11 @@ final class SmallSwarm implements AutoCloseable {
     volatile UnaryOperator<Frame> onSend = UnaryOperator.identity();
 
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
-    private final Map<String, java.util.concurrent.Future<?>> runs = new HashMap<>();
+
     private final Path directory;
     private final Path model;
     private final String cluster = "cluster.name=small-" + UUID.randomUUID();
-    private final Map<String, RoleProcess> processes = new LinkedHashMap<>();
+    private final Map<String, Machine> machines = new LinkedHashMap<>();
     private final List<UdpPath> paths = new ArrayList<>();
     private final ExecutorService threads = Executors.newCachedThreadPool();
 
@@ -129,20 +128,19 @@ final class SmallSwarm implements AutoCloseable {
                 .set("cluster.drainSeconds=0")
                 .set("compute.device=cpu")
                 .set("compute.threads=1");
-        if (processes.containsKey("rendezvous")) {
+        if (machines.containsKey("rendezvous")) {
             reader.set("bootstrap=" + address("rendezvous"));
         }
         Stream.of(keys).forEach(reader::set);
-        var process = new RoleProcess(Environment.ofProcess(), reader.read(), role, "test", false);
+
         Queue<Frame> frames = received.computeIfAbsent(name, _ -> new ConcurrentLinkedQueue<>());
-        process.aroundComputing(peers -> recording(replacingSent(peers), frames));
-        process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
-        processes.put(name, process);
-        runs.put(name, threads.submit(() -> {
-            process.run(false);
-            return null;
-        }));
-        process.awaitReady(Duration.ofSeconds(60));
+        var probes = new Machine.Probes(
+                peers -> recording(replacingSent(peers), frames),
+                aroundKernels.getOrDefault(name, UnaryOperator.identity()));
+        var machine = new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role), "test", probes);
+        machines.put(name, machine);
+        machine.failure().thenRunAsync(machine::close, threads);
+        machine.start();
     }
 
     @SuppressWarnings("unchecked")
@@ -203,7 +201,7 @@ final class SmallSwarm implements AutoCloseable {
     /** The body of the coordinator's answer to a GET, or to a POST if there is a body. */
     String http(String path, String body) throws Exception {
         var request = HttpRequest.newBuilder(
-                URI.create(processes.get("coordinator").api()).resolve(path));
+                URI.create(machines.get("coordinator").api()).resolve(path));
         if (!body.isEmpty()) {
             request.header("Content-Type", "application/json").POST(HttpRequest.BodyPublishers.ofString(body));
         }
@@ -214,17 +212,16 @@ final class SmallSwarm implements AutoCloseable {
     }
 
     CommandBus bus(String name) {
-        return processes.get(name).running().bus();
+        return machines.get(name).running().bus();
     }
 
     /** Ends a role, and waits until its store is free. */
     void stop(String name) throws Exception {
-        end(name);
-        runs.remove(name).get();
+        machines.remove(name).close();
     }
 
     void end(String name) {
-        processes.remove(name).end();
+        threads.execute(machines.remove(name)::close);
     }
 
     /** Waits for the coordinator to use a pipeline of these nodes. */
@@ -258,8 +255,8 @@ final class SmallSwarm implements AutoCloseable {
         }
     }
 
-    RoleProcess.Running running(String name) {
-        return processes.get(name).running();
+    Machine.Running running(String name) {
+        return machines.get(name).running();
     }
 
     Endpoint address(String name) throws IOException {
@@ -268,7 +265,7 @@ final class SmallSwarm implements AutoCloseable {
 
     @Override
     public void close() {
-        processes.values().forEach(RoleProcess::end);
+        LocalSwarm.closeTogether(machines.values());
         threads.close();
         paths.forEach(UdpPath::close);
         log.close();

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import shoal.codec.member.Charter;
+import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 
 class SettingScopeTest {
@@ -22,10 +23,15 @@ class SettingScopeTest {
                 "\"0.0.0.0\"",
                 "audit.tokens",
                 "{");
-        var reader = new ProfileReader();
-        SettingScope.apply(
-                new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0, Map.of(), signed), reader);
-        assertEquals(new ProfileReader().set("audit.percent=100").read(), reader.read());
+        Profile profile = SettingScope.apply(
+                new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0, Map.of(), signed),
+                new ProfileReader().set("audit.hold=true").read());
+        assertEquals(
+                new ProfileReader()
+                        .set("audit.hold=true")
+                        .set("audit.percent=100")
+                        .read(),
+                profile);
     }
 
     @Test

@@ -272,6 +272,12 @@ public final class Addresses {
     /** The memory of all draft models, when it has changed what this machine's stages can offer. */
     public static final Topic<Long> ROOM_CHANGED = new Topic<>("local.room-changed");
 
+    /** The kernels were replaced, and the machine gives so many bytes to models from now on. */
+    public static final Topic<Long> MEMORY_OFFERED = new Topic<>("local.memory-offered");
+
+    /** Drops all layers, and ends the loads that still run. */
+    public static final Ask<Boolean, Boolean> UNLOAD_ALL = new Ask<>("local.unload-all");
+
     /** The roots of the models whose coordinators watch this node, at each change. */
     public static final Topic<Set<Hash256>> WATCHED = new Topic<>("local.watched");
 

@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -175,6 +176,11 @@ public final class CommandBus {
                 .completion();
     }
 
+    /** Tells every process of the cluster, this one included. */
+    public void broadcast(NodeId from, Command news) {
+        broadcast(EnvelopeCodec.write(new Envelope.Request(UUID.randomUUID().toString(), from.toHex(), null, news)));
+    }
+
     /** Sends an envelope to every process of the cluster, this one included. */
     public void broadcast(String envelope) {
         requireSmall(envelope);
@@ -260,11 +266,14 @@ public final class CommandBus {
     public <Q, A> void answerLocally(Addresses.Ask<Q, A> address, Function<Q, Future<? extends A>> handler) {
         Set<Message<Q>> unanswered = ConcurrentHashMap.newKeySet();
         var owner = (ContextInternal) vertx.getOrCreateContext();
-        if (address.isOfCoordinator() && owner.isDeployment()) { // Its askers outlive it.
+        if (owner.isDeployment()) { // Coordinators and stages end before their askers do.
+            String ended = address.isOfCoordinator()
+                    ? "this coordinator has ended"
+                    : "this machine ends, or changes its settings";
             owner.closeFuture()
                     .future()
-                    .onComplete(_ -> unanswered.forEach(message ->
-                            message.fail(ErrorCode.NOT_READY.number(), "this coordinator has ended. Ask again.")));
+                    .onComplete(_ -> unanswered.forEach(
+                            message -> message.fail(ErrorCode.NOT_READY.number(), ended + ". Ask again.")));
         }
         vertx.eventBus().<Q>localConsumer(nameOf(address), message -> {
             unanswered.add(message);

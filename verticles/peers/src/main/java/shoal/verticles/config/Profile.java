@@ -23,6 +23,7 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ActivationType;
+import tools.jackson.databind.JsonNode;
 
 /** The settings of one process. Keys, bounds, defaults and meanings are in {@code config/schema.json}. */
 public record Profile(
@@ -522,5 +523,18 @@ public record Profile(
             links.add(Links.read(text, Path::of));
         }
         return links;
+    }
+
+    /**
+     * The same with one setting as an order or a roster has it.
+     *
+     * @throws ProfileException for an unknown key, or a value that the schema refuses
+     */
+    public Profile withSetting(String key, JsonNode value) {
+        return ProfileRecords.replace(
+                Profile.class,
+                this,
+                new ProfileReader().option("a setting", key, value).read(),
+                key);
     }
 }

@@ -6,6 +6,7 @@ import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -18,12 +19,41 @@ final class ProfileRecords {
 
     /** @throws IllegalStateException if the records want what the schema does not promise */
     static <T extends Record> T read(JsonNode tree, Class<T> type) {
+        return build(type, component -> value(tree.get(key(component)), component));
+    }
+
+    /** A copy of the first record, with the second one's value of a dotted key. */
+    static <T extends Record> T replace(Class<T> type, Object kept, Object source, String dotted) {
+        String[] path = dotted.split("\\.", 2);
+        return build(type, component -> {
+            if (!key(component).equals(path[0])) {
+                return get(component, kept);
+            }
+            return path.length == 1
+                    ? get(component, source)
+                    : replace(
+                            component.getType().asSubclass(Record.class),
+                            get(component, kept),
+                            get(component, source),
+                            path[1]);
+        });
+    }
+
+    private static Object get(RecordComponent component, Object record) {
+        try {
+            return component.getAccessor().invoke(record);
+        } catch (ReflectiveOperationException impossible) {
+            throw new IllegalStateException(impossible);
+        }
+    }
+
+    private static <T extends Record> T build(Class<T> type, Function<RecordComponent, @Nullable Object> valueOf) {
         RecordComponent[] components = type.getRecordComponents();
         var types = new Class<?>[components.length];
         var values = new @Nullable Object[components.length];
         for (int i = 0; i < components.length; i++) {
             types[i] = components[i].getType();
-            values[i] = value(tree.get(key(components[i])), components[i]);
+            values[i] = valueOf.apply(components[i]);
         }
         try {
             Constructor<T> constructor = type.getDeclaredConstructor(types);

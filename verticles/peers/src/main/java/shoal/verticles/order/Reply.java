@@ -137,8 +137,12 @@ public sealed interface Reply {
 
     record Device(String name, @Nullable Long lastSeen) {}
 
-    /** @param holds false if only a new start can apply the value */
-    record Setting(boolean holds) implements Reply {}
+    /**
+     * @param holds false if the machine goes on with the old value
+     * @param refusal why a new start would fail with the value too, or null
+     */
+    record Setting(
+            boolean holds, @JsonInclude(NON_NULL) @Nullable String refusal) implements Reply {}
 
     record Variables(@JsonValue Map<String, String> values) implements Reply {
         @JsonCreator(mode = JsonCreator.Mode.DELEGATING)

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -45,7 +46,7 @@ public final class CommandVerticle extends VerticleBase {
     private final Role role;
     private final ShardStore store;
     private final StoredLayers storedLayers;
-    private final Machine machine;
+    private final Supplier<CompletionStage<Offer>> offer;
     private final String software;
 
     /**
@@ -53,7 +54,7 @@ public final class CommandVerticle extends VerticleBase {
      *
      * @param name of the machine in its swarm's roster; empty without one
      */
-    public record Machine(
+    public record Offer(
             String name,
             long memoryBytes,
             String kernels,
@@ -64,13 +65,14 @@ public final class CommandVerticle extends VerticleBase {
             BooleanSupplier onBattery,
             BooleanSupplier inUse) {}
 
+    /** @param offer completes later while the kernels are replaced, and commands wait for so long */
     public CommandVerticle(
             Peers endpoint,
             CommandBus bus,
             Profile profile,
             Role role,
             ShardStore store,
-            Machine machine,
+            Supplier<CompletionStage<Offer>> offer,
             String software) {
         this.endpoint = endpoint;
         this.bus = bus;
@@ -78,7 +80,7 @@ public final class CommandVerticle extends VerticleBase {
         this.role = role;
         this.store = store;
         storedLayers = new StoredLayers(store);
-        this.machine = machine;
+        this.offer = offer;
         this.software = software;
     }
 
@@ -96,7 +98,8 @@ public final class CommandVerticle extends VerticleBase {
             return Future.succeededFuture(EnvelopeCodec.write(bad.reply()));
         }
         String name = request.command().name();
-        return carryOut(request.command())
+        return Future.fromCompletionStage(offer.get(), context)
+                .compose(now -> carryOut(request.command(), now))
                 .map(result -> (Envelope) new Envelope.Success(name, request.requestId(), result))
                 .otherwise(failure -> new Envelope.Failure(
                         name, request.requestId(), explain(name, failure), CommandException.codeOf(failure)))
@@ -111,12 +114,12 @@ public final class CommandVerticle extends VerticleBase {
         return failure.getMessage() == null ? failure.getClass().getSimpleName() : failure.getMessage();
     }
 
-    private Future<? extends Result> carryOut(Command command) {
+    private Future<? extends Result> carryOut(Command command, Offer now) {
         return switch (command) {
             case Command.ListFiles() -> vertx.executeBlocking(this::files);
             case Command.GetCapabilities() ->
                 loaded().compose(loaded ->
-                        links().compose(links -> vertx.executeBlocking(() -> capabilities(loaded, links))));
+                        links().compose(links -> vertx.executeBlocking(() -> capabilities(now, loaded, links))));
             case Command.Status() ->
                 loaded().map(loaded -> new Result.State(
                         endpoint.nodeId(),
@@ -177,7 +180,7 @@ public final class CommandVerticle extends VerticleBase {
                 : bus.ask(Addresses.LOADED, new Local.AskLoaded()).map(Local.Loaded::shards);
     }
 
-    private Result capabilities(List<Local.LoadedShard> loaded, List<Result.Link> links) {
+    private Result capabilities(Offer machine, List<Local.LoadedShard> loaded, List<Result.Link> links) {
         List<Result.LoadedShard> shards = loaded.stream()
                 .map(shard -> new Result.LoadedShard(
                         shard.shardId() == null ? 0 : shard.shardId(),

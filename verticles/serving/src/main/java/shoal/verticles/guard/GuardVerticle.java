@@ -11,15 +11,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
-import shoal.codec.command.Envelope;
-import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.serving.Leases;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
@@ -69,8 +66,7 @@ public final class GuardVerticle extends VerticleBase {
         return layWire().onComplete(_ -> {
             endpoint.onStream(StreamKind.WATCH, this::serve);
             if (role == Role.NODE) {
-                bus.broadcast(EnvelopeCodec.write(new Envelope.Request(
-                        UUID.randomUUID().toString(), endpoint.nodeId().toHex(), null, new Command.NodeReady())));
+                bus.broadcast(endpoint.nodeId(), new Command.NodeReady());
             }
         });
     }

@@ -10,6 +10,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.cpu.Throttle;
+import shoal.codec.command.CommandException;
 
 /**
  * The one thread that computes: does what it is handed, in order. When there is nothing to do it looks out for a moment before it
@@ -44,6 +45,9 @@ final class ComputeThread implements AutoCloseable {
 
     /** The same; the future completes on the caller's context. */
     <T> Future<T> run(Callable<T> task) {
+        if (closed) {
+            return Future.failedFuture(CommandException.notLoaded());
+        }
         Context caller = vertx.getOrCreateContext();
         Promise<T> done = Promise.promise();
         execute(() -> {

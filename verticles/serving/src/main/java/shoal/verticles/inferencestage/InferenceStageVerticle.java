@@ -79,6 +79,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private ComputeThread compute;
     private IdleSlices slices;
     private WorkReports reports;
+    private boolean stopped;
 
     /** Layers that are being opened while they come. */
     private record Coming(Hash256 piecesRoot, Hash256 infoHash, LayerRange layers) {
@@ -98,7 +99,8 @@ public final class InferenceStageVerticle extends VerticleBase {
             KvBackupSender copies,
             StageOutputs ways,
             @Nullable ExpertReports experts) {
-        @Nullable FrameStream next() {
+        @Nullable
+        FrameStream next() {
             return ways.next();
         }
 
@@ -187,13 +189,16 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     @Override
     public Future<?> stop() {
+        stopped = true;
+        bus.tell(Addresses.ANSWERING, false);
         List.copyOf(members.keySet()).forEach(this::drop);
-        return compute.run(() -> {
-                    shelf.close();
-                    host.close();
-                    return null;
-                })
-                .onComplete(_ -> compute.close());
+        Future<?> closed = compute.run(() -> {
+            shelf.close();
+            host.close();
+            return null;
+        });
+        compute.close();
+        return closed;
     }
 
     /** Opening waits for the download, so it gets a thread of its own while sessions keep running. */
@@ -314,6 +319,10 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** What the same stage held under an older epoch stays. */
     private Future<Result.TaskAccepted> join(Key key, Command.ExecuteTask task, Stage stage, StageOutputs ways) {
+        if (host.find(task.infoHash(), task.layers()) == null) { // The layers were dropped while the streams opened.
+            ways.end();
+            return Future.failedFuture(CommandException.notLoaded());
+        }
         Member known = members.get(key);
         if (known != null && known.task().epoch().compareTo(task.epoch()) > 0) {
             ways.end();
@@ -490,7 +499,10 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
         Runnable done = lease == null ? () -> {} : lease::release;
         NodeId sender = stream.peer().id();
-        if (!(frame instanceof ToStage work)) {
+        if (stopped) { // A new stream reaches the verticle that has replaced this one.
+            done.run();
+            stream.reset();
+        } else if (!(frame instanceof ToStage work)) {
             done.run();
             stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
         } else if (!maySend(sender, work)) {
@@ -686,7 +698,8 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Runs on the computing thread, and returns a frame to send or null. */
     private interface Task {
-        @Nullable Frame run(Member member);
+        @Nullable
+        Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
+import java.util.function.LongSupplier;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
@@ -37,7 +38,7 @@ public final class ModelsVerticle extends VerticleBase {
     private final Host host;
     private final Set<String> origins;
     private final Deliveries deliveries;
-    private final long memoryBytes;
+    private final LongSupplier memoryBytes;
 
     private Runnable stopListening = () -> {};
     private ModelGossip gossip;
@@ -54,7 +55,7 @@ public final class ModelsVerticle extends VerticleBase {
             Profile profile,
             ShardStore store,
             SwarmBook book,
-            long memoryBytes)
+            LongSupplier memoryBytes)
             throws IOException {
         this.peers = peers;
         this.bus = bus;
@@ -74,7 +75,8 @@ public final class ModelsVerticle extends VerticleBase {
     public Future<?> start() {
         return vertx.executeBlocking(
                         () -> {
-                            gossip = new ModelGossip(context, peers, bus, book, () -> keeper.report(memoryBytes));
+                            gossip = new ModelGossip(
+                                    context, peers, bus, book, () -> keeper.report(memoryBytes.getAsLong()));
                             pulls = new PullRuns(host, gossip, origins);
                             return true;
                         },

@@ -3,7 +3,6 @@ package shoal.verticles.power;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.util.List;
-import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -12,8 +11,6 @@ import shoal.bridge.library.CachedFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
-import shoal.codec.command.Envelope;
-import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.courtesy.Courtesy;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -128,7 +125,6 @@ public final class CourtesyVerticle extends VerticleBase {
     /** Coordinators of every version ask a node that says so for its capabilities, and then look for a better placement. */
     private void announce(boolean inUse) {
         isInUse = inUse;
-        bus.broadcast(EnvelopeCodec.write(
-                new Envelope.Request(UUID.randomUUID().toString(), self.toHex(), null, new Command.NodeReady())));
+        bus.broadcast(self, new Command.NodeReady());
     }
 }

@@ -7,7 +7,6 @@ import io.vertx.core.VerticleBase;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -15,7 +14,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -30,8 +28,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
-import shoal.codec.command.Envelope;
-import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.gguf.Gguf;
@@ -122,6 +118,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         bus.listen(Addresses.FETCH_PROGRESS, this::progress);
 
         bus.answerLocally(Addresses.UNLOAD_SHARD, this::unload);
+        bus.answerLocally(Addresses.UNLOAD_ALL, _ -> unloadAll());
         bus.listen(Addresses.FILE_DAMAGED, this::damaged);
         return Future.succeededFuture();
     }
@@ -614,8 +611,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     private void broadcast(Command news) {
-        bus.broadcast(EnvelopeCodec.write(new Envelope.Request(
-                UUID.randomUUID().toString(), endpoint.nodeId().toHex(), null, news)));
+        bus.broadcast(endpoint.nodeId(), news);
     }
 
     private static Result.ShardReady ready(Command.LoadShard command, Path path, LayerRange layers) {
@@ -657,14 +653,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private Future<?> drop(Predicate<Local.LoadedShard> damaged, String file) {
         String why = Command.ShardDamaged.apology(file, endpoint.nodeId());
-        dropping = dropping.transform(_ -> bus.ask(Addresses.LOADED, new Local.AskLoaded()))
-                .compose(loaded -> Future.join(loaded.shards().stream()
-                        .filter(damaged)
-                        .map(shard -> bus.ask(
-                                        Addresses.CLOSE_STAGE,
-                                        new Local.CloseStage(shard.layers(), shard.piecesRoot(), why))
-                                .onSuccess(_ -> dropped(shard)))
-                        .toList()));
+        dropping = dropping.transform(_ -> close(damaged, why));
         return dropping;
     }
 
@@ -683,6 +672,16 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return done;
     }
 
+    private Future<Boolean> unloadAll() {
+        return Future.join(List.copyOf(loading.keySet()).stream()
+                        .filter(loading::containsKey)
+                        .map(this::withdraw)
+                        .toList())
+                .transform(_ -> withdrawing)
+                .transform(_ -> close(_ -> true, null))
+                .map(true);
+    }
+
     private Future<?> withdraw(Command.LoadShard load) {
         withdrawn.add(load);
         if (fetching.get(load) instanceof Local.FetchFile wish) {
@@ -698,20 +697,22 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     private Future<Result.ShardDropped> close(Command.UnloadShard command) {
-        return bus.ask(Addresses.LOADED, new Local.AskLoaded()).compose(loaded -> {
-            var closing = new ArrayList<Future<?>>();
-            for (Local.LoadedShard shard : loaded.shards()) {
-                if (isMeant(command, shard)) {
-                    closing.add(bus.ask(
-                                    Addresses.CLOSE_STAGE,
-                                    new Local.CloseStage(shard.layers(), shard.piecesRoot(), null))
-                            .onSuccess(_ -> dropped(shard)));
-                }
-            }
-            if (closing.isEmpty()) {
-                return Future.failedFuture(CommandException.notLoaded());
-            }
-            return Future.join(closing).map(new Result.ShardDropped(command.shardId()));
-        });
+        return close(shard -> isMeant(command, shard), null)
+                .compose(count -> count == 0
+                        ? Future.failedFuture(CommandException.notLoaded())
+                        : Future.succeededFuture(new Result.ShardDropped(command.shardId())));
+    }
+
+    /** Completes with the number of closed stages. @param damage null unless their answers may be wrong */
+    private Future<Integer> close(Predicate<Local.LoadedShard> which, @Nullable String damage) {
+        return bus.ask(Addresses.LOADED, new Local.AskLoaded())
+                .compose(loaded -> Future.join(loaded.shards().stream()
+                        .filter(which)
+                        .map(shard -> bus.ask(
+                                        Addresses.CLOSE_STAGE,
+                                        new Local.CloseStage(shard.layers(), shard.piecesRoot(), damage))
+                                .onSuccess(_ -> dropped(shard)))
+                        .toList()))
+                .map(closed -> closed.size());
     }
 }

@@ -53,6 +53,10 @@ public final class SwarmStateVerticle extends VerticleBase {
     public Future<?> start() {
         driver = new MachineDriver<>(vertx, residency, new ResidencyInput.Tick(), this::carryOut);
         bus.listen(Addresses.PICTURE_NEWS, this::feed);
+        bus.listen(Addresses.MEMORY_OFFERED, bytes -> {
+            residency.offer(bytes);
+            feed(new ResidencyInput.Tick());
+        });
         bus.answerLocally(
                 Addresses.PICTURE, look -> later(() -> look).compose(this::look).compose(_ -> later(this::picture)));
         peers.onStream(

@@ -23,10 +23,10 @@ import tools.jackson.databind.node.ObjectNode;
 /**
  * The routes that change a swarm's models, and the list of what these take on its disks.
  *
- * @param isMachine false in a role's process, which has no such list
+ * @param hasRoster false in a role's process, which has no such list
  */
 public record ModelRoutes(
-        LocalSecret localSecret, CommandBus bus, JsonBodies bodies, RouteRights rights, boolean isMachine) {
+        LocalSecret localSecret, CommandBus bus, JsonBodies bodies, RouteRights rights, boolean hasRoster) {
     public void mount(Router router) {
         router.post("/api/pull").handler(changing(this::pull));
         router.post("/api/create").handler(changing(this::create));
@@ -121,7 +121,7 @@ public record ModelRoutes(
     }
 
     private <Q, A> Future<A> ask(Addresses.Ask<Q, A> address, Q question) {
-        return isMachine
+        return hasRoster
                 ? bus.ask(address, question).recover(failure -> Future.failedFuture(refusal(failure)))
                 : Future.failedFuture(
                         ApiException.notFound(

@@ -29,14 +29,14 @@ import shoal.verticles.hub.Catalogue;
 public final class Pictures {
     private final CommandBus bus;
     private final ProxyServer door;
-    private final boolean isMachine;
+    private final boolean hasRoster;
     private Inventory inventory = Inventory.NONE;
 
-    /** @param isMachine false for a role, which knows other coordinators only by polling them */
-    public Pictures(CommandBus bus, ProxyServer door, boolean isMachine) {
+    /** @param hasRoster false for a role, which knows other coordinators only by polling them */
+    public Pictures(CommandBus bus, ProxyServer door, boolean hasRoster) {
         this.bus = bus;
         this.door = door;
-        this.isMachine = isMachine;
+        this.hasRoster = hasRoster;
     }
 
     public Future<SwarmPicture> whole(boolean confirmed) {
@@ -50,13 +50,13 @@ public final class Pictures {
 
     /** For lists: a machine answers at once, and a role polls first. */
     public Future<SwarmPicture> current(RoutingContext request) {
-        return of(request, !isMachine);
+        return of(request, !hasRoster);
     }
 
     /** As {@link #current}, but a role whose own coordinator leads the model polls nobody. */
     public Future<SwarmPicture> about(RoutingContext request, String model) {
         return of(request, false)
-                .compose(swarm -> isMachine
+                .compose(swarm -> hasRoster
                                 || swarm.alone().cards().stream()
                                         .anyMatch(own -> own.leads() && (model.isEmpty() || model.equals(own.file())))
                         ? Future.succeededFuture(swarm)
@@ -66,7 +66,7 @@ public final class Pictures {
     /** As {@link Routing#find}. Only a confirmed picture says that there is no such model. */
     public Future<ModelCard> find(RoutingContext request, String name, Predicate<String> meansDefault) {
         return of(request, false)
-                .map(swarm -> Routing.find(swarm, name, isMachine ? meansDefault : _ -> false))
+                .map(swarm -> Routing.find(swarm, name, hasRoster ? meansDefault : _ -> false))
                 .recover(_ -> of(request, true).map(swarm -> Routing.find(swarm, name, meansDefault)))
                 .recover(failure -> Future.failedFuture(
                         switch (CommandException.codeOf(failure)) {

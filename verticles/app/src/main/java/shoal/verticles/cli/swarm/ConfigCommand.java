@@ -20,6 +20,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.member.Administration;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -35,6 +36,7 @@ import shoal.verticles.machine.SettingScope;
 import shoal.verticles.machine.Variables;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Order;
+import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -250,7 +252,7 @@ public final class ConfigCommand implements Callable<Integer> {
     }
 
     private void check(Consumer<ProfileReader> keys) {
-        new MachineSettings(environment, store.root(), "", "", keys).checkKeys();
+        MachineSettings.read(environment, store.root(), "", "", keys).checkKeys();
     }
 
     private int change(SavedSettings saved, String key, @Nullable JsonNode value)
@@ -280,11 +282,14 @@ public final class ConfigCommand implements Callable<Integer> {
         }
         changed.write();
         JsonNode now = value(changed, key);
+        String overriding =
+                machine == null || signer != null ? "" : new Background(environment, machine).overriding(key);
         MachineStore stale = signer == null
                         && machine != null
                         && machine.isRunning()
                         && !changed.equals(saved)
-                        && !holdsAtOnce(machine, key, now)
+                        && overriding.isEmpty()
+                        && !holdsAtOnce(machine, key, now, saved)
                 ? machine
                 : null;
         if (json) {
@@ -294,8 +299,7 @@ public final class ConfigCommand implements Callable<Integer> {
         String variable = variable(changed, key);
         environment.println(
                 key + " is " + shown(key, now) + (variable.isEmpty() ? "." : ", as long as " + variable + " is set."));
-        String overriding =
-                machine == null || signer != null ? "" : new Background(environment, machine).overriding(key);
+
         if (!overriding.isEmpty()) {
             Terminal.printWrapped(environment, overriding);
             return CommandLine.ExitCode.OK;
@@ -303,12 +307,24 @@ public final class ConfigCommand implements Callable<Integer> {
         return stale == null ? CommandLine.ExitCode.OK : offerRestart(stale);
     }
 
-    private static boolean holdsAtOnce(MachineStore running, String key, JsonNode value) {
+    /** @param before are saved again if the machine refuses the value */
+    private boolean holdsAtOnce(MachineStore running, String key, JsonNode value, SavedSettings before)
+            throws IOException {
+        Reply.Setting reply;
+        var waiting = new StatusLine(environment);
+        waiting.show("applying it");
         try {
-            return running.give(new Order.Setting(key, value)).holds();
+            reply = running.give(new Order.Setting(key, value));
         } catch (IOException olderOrStarting) {
             return false;
+        } finally {
+            waiting.show("");
         }
+        if (reply.refusal() != null) {
+            before.write();
+            throw new ProfileException(key + " stays " + shown(key, value(before, key)) + ": " + reply.refusal());
+        }
+        return reply.holds();
     }
 
     private int offerRestart(MachineStore running) throws IOException, InterruptedException {

@@ -23,18 +23,19 @@ import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.machine.MachineStore;
+import shoal.verticles.client.Blocking;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.NearbySwarms;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.machine.HomeNetwork;
+import shoal.verticles.machine.InvitedMembership;
 import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.MemberMachine;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.machine.Redemption;
 import shoal.verticles.machine.RoleStores;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.SwarmChange;
-import shoal.verticles.order.Reply;
 import shoal.verticles.store.ModelSplitter;
 
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
@@ -233,20 +234,20 @@ public final class JoinCommand implements Callable<Integer> {
         var console = new MemberConsole(environment, book);
 
         String name = book.roster().charter().name();
-        try (var machine = new MemberMachine(environment, settings, book)) {
+        var member = new InvitedMembership(environment, settings, book, console::listen);
+        try (Machine machine = member.newMachine()) {
             machineOptions.endOnSignal(
                     () -> console.say((machine.holdsLayers() ? "handing over; a second Ctrl-C ends it at once. " : "")
                             + "This machine stays a member: shoal join starts it again."));
             try {
-                Reply.Pages pages = machine.start(
-                        console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
-                machine.onPipeline(waitsFor -> console.say(
+                machine.start();
+                member.onPipeline(waitsFor -> console.say(
                         waitsFor.isEmpty()
                                 ? "ready, and this machine coordinates"
                                 : ErrorLine.printable(book.inventory().spell(waitsFor))));
-                console.begin(pages);
-                machine.hasToldItsStart();
-                if (!machine.run()) {
+                console.begin(Blocking.await(member.view().pages()));
+                member.hasToldItsStart();
+                if (!member.follow()) {
                     throw new IOException(
                             (book.administration().hasActs() ? "an administrator" : "the owner") + " of \"" + name
                                     + "\" has removed this machine. It can join again with a new invitation.");

@@ -152,6 +152,7 @@ final class MachineOptions {
     private List<String> assignments = List.of();
 
     private List<String> notes = List.of();
+    private Consumer<ProfileReader> keys = _ -> {};
 
     private final Environment environment;
 
@@ -159,7 +160,8 @@ final class MachineOptions {
         this.environment = environment;
     }
 
-    @Nullable String name() {
+    @Nullable
+    String name() {
         return name;
     }
 
@@ -177,12 +179,12 @@ final class MachineOptions {
         }
         SavedSettings before = SavedSettings.read(folder);
         SavedSettings saved = remembering(before, remembered);
-        Consumer<ProfileReader> keys = reader -> {
+        keys = reader -> {
             new Variables(environment.variables()).applyAround(saved, reader);
             apply(reader);
         };
         notes = new Variables(environment.variables()).notes(saved, command.equals(MachineStore.OWNER));
-        var checked = new MachineSettings(
+        var checked = MachineSettings.read(
                 environment, folder, "shoal " + Version.number(), name == null ? hostName() : name, keys);
         checked.checkKeys();
         notes = Stream.concat(notes.stream(), checked.doubts().stream()).toList();
@@ -196,7 +198,7 @@ final class MachineOptions {
         if (!saved.equals(before)) {
             saved.write();
         }
-        return new MachineSettings(
+        return MachineSettings.read(
                 environment,
                 folder,
                 checked.software(),
@@ -204,26 +206,34 @@ final class MachineOptions {
                 keys.andThen(reader -> reader.option("--port", "api.port", free)));
     }
 
+    /** What {@link #settings} was read from, for the download that comes before the machine's start. */
+    Consumer<ProfileReader> keys() {
+        return keys;
+    }
+
     Path folder(String command) throws IOException {
         return MachineStore.of(environment, store, command);
     }
 
     /** The swarm that this machine owns, unless it is a member of another already. */
-    @Nullable MachineStore ownSwarm() throws IOException {
+    @Nullable
+    MachineStore ownSwarm() throws IOException {
         return membership() != null
                 ? null
                 : MachineStore.find(environment, store, MachineStore.OWNER).orElse(null);
     }
 
     /** The swarm that this machine has joined. */
-    @Nullable MachineStore membership() throws IOException {
+    @Nullable
+    MachineStore membership() throws IOException {
         return MachineStore.find(environment, store, MachineStore.MEMBER)
                 .filter(found -> !found.book().isOwner())
                 .orElse(null);
     }
 
     /** The swarm that this machine has joined, unless it has an own one too, or the user has named a store. */
-    @Nullable MachineStore membershipAlone() throws IOException {
+    @Nullable
+    MachineStore membershipAlone() throws IOException {
         return store == null
                         && MachineStore.find(environment, null, MachineStore.OWNER)
                                 .isEmpty()
@@ -237,7 +247,7 @@ final class MachineOptions {
 
     /** The options alone, for a look at the network. It saves nothing. */
     MachineSettings preview() throws IOException {
-        return new MachineSettings(
+        return MachineSettings.read(
                 environment,
                 MachineStore.root(environment, store),
                 "shoal " + Version.number(),

@@ -45,6 +45,7 @@ final class MemberConsole {
     }
 
     void listen(CommandBus bus) {
+        bus.listen(Addresses.MIRRORED, _ -> say("the whole model is here, and this machine hands it out"));
         bus.listen(Addresses.LOADING, this::loading);
         bus.onBroadcast(text -> {
             Envelope.Request said = EnvelopeCodec.readRequest(text);

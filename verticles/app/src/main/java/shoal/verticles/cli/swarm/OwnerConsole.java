@@ -24,7 +24,7 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.machine.ArrivingFile;
-import shoal.verticles.machine.OwnerMachine;
+import shoal.verticles.machine.OwnerMembership;
 import shoal.verticles.machine.SwarmView;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
@@ -45,7 +45,7 @@ final class OwnerConsole implements AutoCloseable {
     private static final Duration ARRIVAL_INTERVAL = Duration.ofSeconds(10);
 
     private final Environment environment;
-    private final OwnerMachine machine;
+    private final OwnerMembership owner;
     private final SwarmBook book;
     private final SwarmView view;
     private final StatusLine out;
@@ -62,18 +62,18 @@ final class OwnerConsole implements AutoCloseable {
     private boolean hasStarted;
     private long waitsSinceNanos = System.nanoTime();
 
-    OwnerConsole(Environment environment, OwnerMachine machine, SwarmBook book, StatusLine out, boolean invites) {
+    OwnerConsole(Environment environment, OwnerMembership owner, SwarmBook book, StatusLine out, boolean invites) {
         this.environment = environment;
         this.out = out;
-        this.machine = machine;
+        this.owner = owner;
         this.book = book;
         this.invites = invites;
-        view = machine.view();
+        view = owner.view();
         roster = book.roster();
     }
 
     void start() {
-        machine.onPipeline(news::release);
+        owner.onPipeline(_ -> news.release());
         book.onChange(news::release);
         thread.start();
     }
@@ -99,7 +99,7 @@ final class OwnerConsole implements AutoCloseable {
         while (!tellModels(System.nanoTime() - until > 0)
                 && System.nanoTime() - until < POLL.toNanos()
                 && !waitsForMachines
-                && machine.arriving().isEmpty()) {
+                && owner.arriving().isEmpty()) {
             news.tryAcquire(POLL.toMillis(), TimeUnit.MILLISECONDS);
         }
         if (said.isEmpty()) {
@@ -108,10 +108,10 @@ final class OwnerConsole implements AutoCloseable {
                             ? book.models().all().isEmpty()
                                     ? "ready, with no model yet: shoal run MODEL fetches one, shoal search lists some"
                                     : "ready: a model is loaded when it is asked for, shoal list shows them"
-                            : machine.arriving().isEmpty() ? "still starting" : "the model arrives");
+                            : owner.arriving().isEmpty() ? "still starting" : "the model arrives");
         }
         out.show("asking the router");
-        tellReach(ErrorLine.printable(machine.router())); // The invitation names the port that it opens.
+        tellReach(ErrorLine.printable(owner.router())); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
         Reply.Pages pages = Blocking.await(view.pages());
@@ -125,13 +125,13 @@ final class OwnerConsole implements AutoCloseable {
                             .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
                             .text(),
                     book.roster().charter(),
-                    LocalProof.ownPage(String.valueOf(machine.page())));
+                    LocalProof.ownPage(String.valueOf(owner.page())));
         }
-        machine.hasToldItsStart();
+        owner.hasToldItsStart();
         while (true) {
             tellMembers();
             boolean whole = tellArrivals();
-            boolean ready = tellModels(machine.arriving().isEmpty() || System.nanoTime() - until > 0);
+            boolean ready = tellModels(owner.arriving().isEmpty() || System.nanoTime() - until > 0);
             news.tryAcquire(ready && whole ? Long.MAX_VALUE : POLL.toMillis(), TimeUnit.MILLISECONDS);
             news.drainPermits();
         }
@@ -143,8 +143,8 @@ final class OwnerConsole implements AutoCloseable {
         if (due) {
             nextArrivalNanos = System.nanoTime() + ARRIVAL_INTERVAL.toNanos();
         }
-        for (ArrivingFile file : machine.arriving()) {
-            long here = machine.verifiedBytes(file);
+        for (ArrivingFile file : owner.arriving()) {
+            long here = owner.verifiedBytes(file);
             String name = ErrorLine.printable(file.name());
             if (here == file.size() && arrived.add(file.name())) {
                 out.println(name + " is whole here");
@@ -152,19 +152,19 @@ final class OwnerConsole implements AutoCloseable {
                 out.println(name + " arrives: " + MemberConsole.amounts(here, file.size()));
             }
         }
-        return arrived.size() == machine.arriving().size();
+        return arrived.size() == owner.arriving().size();
     }
 
     private void tellReach(String router) {
-        machine.relayTroubles().forEach(trouble -> out.println(ErrorLine.printable(trouble)));
+        owner.relayTroubles().forEach(trouble -> out.println(ErrorLine.printable(trouble)));
         Charter charter = book.roster().charter();
         if (charter.relays().isEmpty()
                 && charter.addresses().stream()
                         .allMatch(address -> address.host().startsWith("127."))) {
             out.println(
-                    machine.listensEverywhere()
+                    owner.listensEverywhere()
                             ? "This machine is in no network. Once it is, shoal invite lets others join."
-                            : "Only this machine can join, since the swarm listens on " + machine.bootstrap() + ".");
+                            : "Only this machine can join, since the swarm listens on " + owner.here() + ".");
         } else if (charter.addresses().stream().anyMatch(Reach::isPublic)) {
             if (!router.isEmpty()) {
                 out.println("Other homes can join: " + router + ".");

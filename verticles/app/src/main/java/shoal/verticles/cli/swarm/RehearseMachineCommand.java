@@ -44,14 +44,14 @@ public final class RehearseMachineCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         Path directory = Files.createTempDirectory(environment.temporaryDirectory(), "shoal-rehearse-");
-        try (var owner = new Machine(
+        try (var owner = new Rehearsed(
                 environment,
                 new UpCommand(environment),
                 BundledModel.temporaryCopy(environment).toString(),
                 directory.resolve("up"))) {
             owner.chat();
             Reply.Invitation invitation = owner.give(new Order.Invite(Right.COMPUTE, BOUND.toSeconds(), 1, null));
-            try (var member = new Machine(
+            try (var member = new Rehearsed(
                     environment, new JoinCommand(environment), invitation.code(), directory.resolve("join"))) {
                 member.chat();
             }
@@ -61,8 +61,8 @@ public final class RehearseMachineCommand implements Callable<Integer> {
         }
     }
 
-    private record Machine(Environment environment, Thread thread, Path store) implements AutoCloseable {
-        Machine(Environment environment, Callable<Integer> command, String argument, Path store) {
+    private record Rehearsed(Environment environment, Thread thread, Path store) implements AutoCloseable {
+        Rehearsed(Environment environment, Callable<Integer> command, String argument, Path store) {
             this(
                     environment,
                     Thread.ofPlatform()

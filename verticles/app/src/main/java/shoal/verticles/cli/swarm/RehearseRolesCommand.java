@@ -18,7 +18,7 @@ import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.cli.files.DownloadRehearsal;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.store.ModelSplitter;
 
 /**
@@ -57,7 +57,7 @@ public final class RehearseRolesCommand implements Callable<Integer> {
         }
     }
 
-    private static RoleProcess start(LocalSwarm swarm, Role role, String assignment)
+    private static Machine start(LocalSwarm swarm, Role role, String assignment)
             throws IOException, InterruptedException {
         return swarm.start(
                 role,
@@ -66,7 +66,7 @@ public final class RehearseRolesCommand implements Callable<Integer> {
     }
 
     /** Requests a few answers, as soon as the pipeline is ready. */
-    private static void ask(RoleProcess coordinator) throws IOException, InterruptedException {
+    private static void ask(Machine coordinator) throws IOException, InterruptedException {
         HttpRequest question = HttpRequest.newBuilder(URI.create(coordinator.api() + "/completions"))
                 .timeout(BOUND)
                 .header("Content-Type", "application/json")

@@ -38,7 +38,7 @@ public final class RestartCommand implements Callable<Integer> {
     static int restart(Environment environment, MachineStore machine) throws IOException, InterruptedException {
         machine.requireRunning();
         SavedSettings saved = SavedSettings.read(machine.path());
-        new MachineSettings(
+        MachineSettings.read(
                         environment,
                         machine.path(),
                         "",

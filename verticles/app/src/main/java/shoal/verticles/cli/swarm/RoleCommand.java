@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import shoal.codec.wire.Role;
@@ -18,7 +18,8 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
+import shoal.verticles.launcher.RoleMembership;
 
 /** Runs this machine in one role until it is told to end. Options are short names for keys of the profile. */
 public abstract class RoleCommand implements Callable<Integer> {
@@ -103,8 +104,36 @@ public abstract class RoleCommand implements Callable<Integer> {
         if (role == Role.NODE) {
             VectorModule.requireFor(profile.compute().kernels());
         }
-        new RoleProcess(environment, profile, role, "shoal " + Version.number(), events).run(exitWithStandardInput);
-        return CommandLine.ExitCode.OK;
+        var membership = new RoleMembership(role, events ? environment.out() : null);
+        try (var machine = new Machine(environment, profile, membership, "shoal " + Version.number())) {
+            if (exitWithStandardInput) {
+                Thread.ofPlatform().daemon().name("standard input").start(() -> endWithStandardInput(machine));
+            }
+            machine.start();
+            throw new IOException(machine.failure().get());
+        } catch (ExecutionException impossible) {
+            throw new IllegalStateException(impossible);
+        }
+    }
+
+    private void endWithStandardInput(Machine machine) {
+        if (!awaitDetach()) {
+            machine.hurry(); // The parent process is gone.
+            environment.lifetime().exit(0);
+        }
+    }
+
+    /** Returns true at the line {@code detach}, and false when standard input closes. */
+    private boolean awaitDetach() {
+        try {
+            int read;
+            do {
+                read = environment.in().read();
+            } while (read >= 0 && read != 'd');
+            return read >= 0;
+        } catch (IOException closed) {
+            return false;
+        }
     }
 
     private Profile profile() {

@@ -31,9 +31,10 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.OwnerMachine;
+import shoal.verticles.machine.OwnerMembership;
 import shoal.verticles.machine.RoleStores;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
@@ -154,14 +155,15 @@ public final class UpCommand implements Callable<Integer> {
                     SwarmBook.machineKey(chosen.store()).nodeId(),
                     true);
         }
-        @Nullable Charter earlier = before.map(
+        @Nullable
+        Charter earlier = before.map(
                         book -> book.administration().signedRoster().charter())
                 .orElse(null);
         boolean staysPrivate = isPrivate(earlier);
         chosen.requireFits(staysPrivate, "Leave --public out, or pass --no-private.");
         var access = new LinkAccess(
                 environment,
-                chosen.keys(),
+                machineOptions.keys(),
                 staysPrivate ? "A private swarm uses no tracker, so fetch it first with shoal fetch --public." : null,
                 !staysPrivate);
         var models = new UpModels(
@@ -226,16 +228,26 @@ public final class UpCommand implements Callable<Integer> {
         Charter charter = book.roster().charter();
         out.println("starting \"" + charter.name() + "\"" + (charter.isPrivate() ? ", a private swarm" : "") + " …");
         out.show(charter.models().isEmpty() ? "starting" : "opening " + String.join(", ", charter.models()));
-        try (var machine = new OwnerMachine(environment, settings, book, new ModelOrigins(environment)::restore)) {
+        var owner = new OwnerMembership(
+                environment,
+                settings,
+                book,
+                new OwnerMembership.Seeds(
+                        seeds.folder(),
+                        seeds.projectors(),
+                        seeds.arriving(),
+                        seeds::arrived,
+                        new ModelOrigins(environment)::restore),
+                !withoutPortMapping);
+        try (Machine machine = owner.newMachine()) {
             try {
-                machine.start(
-                        seeds.folder(), seeds.projectors(), seeds.arriving(), seeds::arrived, !withoutPortMapping);
-                machine.tellTracker(line -> out.println(ErrorLine.printable(line)));
+                machine.start();
+                owner.tellTracker(line -> out.println(ErrorLine.printable(line)));
                 // An invitation is a secret, and a log is none.
                 boolean invites = !withoutInvitation && !machineOptions.isUnattended();
-                try (var console = new OwnerConsole(environment, machine, book, out, invites)) {
+                try (var console = new OwnerConsole(environment, owner, book, out, invites)) {
                     console.start();
-                    machine.run();
+                    owner.follow();
                 }
             } finally {
                 out.show("");
@@ -260,9 +272,9 @@ public final class UpCommand implements Callable<Integer> {
                         settings.profile().relay().relays().stream())
                 .distinct()
                 .toList();
-        if (named.size() > OwnerMachine.MAX_NAMED_RELAYS) {
+        if (named.size() > OwnerMembership.MAX_NAMED_RELAYS) {
             throw new ProfileException(
-                    named.size() + " relays are named, allowed are " + OwnerMachine.MAX_NAMED_RELAYS + ".");
+                    named.size() + " relays are named, allowed are " + OwnerMembership.MAX_NAMED_RELAYS + ".");
         }
         return named;
     }

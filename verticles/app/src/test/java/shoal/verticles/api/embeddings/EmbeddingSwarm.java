@@ -20,7 +20,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.cli.Program;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.store.ModelSplitter;
 import tools.jackson.core.json.JsonReadFeature;
 import tools.jackson.databind.JsonNode;
@@ -36,8 +36,8 @@ final class EmbeddingSwarm implements AutoCloseable {
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final Path directory;
     private final LocalSwarm swarm;
-    private final List<RoleProcess> nodes = new ArrayList<>();
-    private final List<RoleProcess> coordinators = new ArrayList<>();
+    private final List<Machine> nodes = new ArrayList<>();
+    private final List<Machine> coordinators = new ArrayList<>();
 
     EmbeddingSwarm(Path directory) {
         this.directory = directory;
@@ -60,7 +60,7 @@ final class EmbeddingSwarm implements AutoCloseable {
             coordinators.add(
                     start(Role.COORDINATOR, name, "coordinator.model=" + name, "coordinator.nodes=2", "api.port=0"));
         }
-        for (RoleProcess coordinator : coordinators) {
+        for (Machine coordinator : coordinators) {
             swarm.awaitServing(coordinator);
         }
         // Roles learn of each other's models by polls, which a busy coordinator can miss.
@@ -69,11 +69,11 @@ final class EmbeddingSwarm implements AutoCloseable {
 
     /** Ends every node without handing work over, and starts a new one. */
     void replaceNodes() throws Exception {
-        nodes.forEach(RoleProcess::end);
+        LocalSwarm.closeTogether(nodes);
         start(Role.NODE, "replacement");
     }
 
-    private RoleProcess start(Role role, String name, String... keys) throws Exception {
+    private Machine start(Role role, String name, String... keys) throws Exception {
         return swarm.start(role, name, reader -> {
             // The bus takes the next free port from here on, away from those of the end-to-end tests.
             reader.set(cluster)

@@ -1,0 +1,187 @@
+package shoal.verticles.launcher;
+
+import io.vertx.core.Deployable;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.command.Command;
+import shoal.verticles.audit.AuditVerticle;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.config.Profile;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.group.GroupHost;
+import shoal.verticles.group.GroupVerticle;
+import shoal.verticles.holders.HoldersVerticle;
+import shoal.verticles.inferencestage.InferenceStageVerticle;
+import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.power.CourtesyVerticle;
+import shoal.verticles.prefix.PrefillVerticle;
+import shoal.verticles.prefix.PrefixVerticle;
+import shoal.verticles.projector.ProjectorVerticle;
+import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.shardloader.ShardLoaderVerticle;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+
+/** A machine's kernels, and the verticles that compute with them. They can be replaced while the rest of the machine runs. It blocks. */
+final class ComputePart {
+    private static final Logger LOG = LoggerFactory.getLogger(Machine.class);
+
+    private final Machine machine;
+    private final Machine.Probes probes;
+    private final List<String> deployments = new ArrayList<>();
+
+    /** What each coordinator's draft model takes of the memory, which new stages must hear again. */
+    private final Map<Integer, Long> draftBytes = new ConcurrentHashMap<>();
+
+    private volatile StageHost stages;
+    private volatile boolean hasStarted;
+    private volatile BooleanSupplier inUse = () -> false;
+    private volatile CompletableFuture<Boolean> settled = CompletableFuture.completedFuture(true);
+
+    ComputePart(Machine machine, Machine.Probes probes) {
+        this.machine = machine;
+        this.probes = probes;
+        stages = open(machine.profile());
+    }
+
+    private StageHost open(Profile profile) {
+        return new StageHost(profile.compute(), profile.store().directoryPath(), probes.kernels());
+    }
+
+    StageHost stages() {
+        return stages;
+    }
+
+    /** Whether the machine stands back for its user's other programs. */
+    boolean isInUse() {
+        return inUse.getAsBoolean();
+    }
+
+    /** Completes once no replacement is under way. */
+    CompletionStage<?> settled() {
+        return settled;
+    }
+
+    /** A node that is pinned to a shard and has its file is ready before any peer knows of it. */
+    void loadPinnedShard(ShardStore files) throws IOException {
+        Integer pinned = machine.profile().shard().id();
+        if (pinned == null) {
+            return;
+        }
+        String name = "shard-" + pinned + ".gguf";
+        files.scan(
+                files.shardsDirectory(),
+                (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
+        for (StoredFile file : files.list()) {
+            if (file.isWhole() && file.metainfo().name().equals(name)) {
+                stages.open(new Local.OpenStage(
+                        file.path(),
+                        file.piecesRoot(),
+                        file.metainfo().infoHash().hash(),
+                        StageHost.layersOf(file.path()),
+                        pinned,
+                        null));
+                files.hold(file.piecesRoot(), "layers " + StageHost.layersOf(file.path()));
+                LOG.info("[SHARD] ✓✓✓ SHARD {} LOADED BEFORE JOINING NETWORK ✓✓✓", pinned);
+                LOG.info("[SHARD]   Path: {}", file.path());
+                return;
+            }
+        }
+    }
+
+    void start() throws IOException {
+        hasStarted = true;
+        machine.running()
+                .bus()
+                .listenToAll(
+                        Addresses.DRAFT_BYTES,
+                        (coordinator, bytes) -> draftBytes.compute(coordinator, (_, _) -> bytes == 0 ? null : bytes));
+        deploy(machine.profile());
+    }
+
+    private void deploy(Profile profile) throws IOException {
+        Environment environment = machine.environment();
+        Machine.Running running = machine.running();
+        QuicEndpoint quic = running.peers();
+        CommandBus bus = running.bus();
+        ShardStore files = running.store();
+        Peers probed = probes.peers().apply(quic);
+        StageHost host = stages;
+        host.guardBy(files.integrity()::findOverwritten);
+        var all = new ArrayList<Deployable>(List.of(
+                quic.beside(new InferenceStageVerticle(probed, bus, profile, host).tracedBy(machine.tracer())),
+                new AuditVerticle(quic, bus, profile, files, probes.kernels()),
+                new PrefillVerticle(quic, bus, profile, host.order()),
+                quic.beside(new HoldersVerticle(quic, bus, profile, files, host.experts())),
+                new PrefixVerticle(environment, probed, bus, profile, files),
+                new ShardLoaderVerticle(environment, quic, bus, profile, files, host.experts()),
+                new GroupVerticle(
+                        quic, bus, profile, files, new GroupHost(host.kernels(), host::findOpen, host::helped)),
+                new ProjectorVerticle(probed, bus, profile, files)));
+        if (machine.has(Part.COURTESY) && profile.compute().givesWay()) {
+            var courtesy = new CourtesyVerticle(
+                    environment, quic.nodeId(), bus, files, profile.compute().threadCount(), () -> !host.isIdle());
+            all.add(courtesy);
+            inUse = courtesy::isInUse;
+        }
+        all.forEach(verticle -> deployments.add(running.deploy(verticle)));
+    }
+
+    /**
+     * Drops all layers, and opens the kernels anew. A coordinator takes that for the loss of a stage, so its answers go on. Its next command
+     * waits until this is {@link #settled}, and then finds the new memory and kernels.
+     *
+     * @return why the next profile's kernels cannot be opened; those of the machine's present profile are then open again
+     */
+    Optional<String> replace(Profile next) throws IOException {
+        Machine.Running running = machine.running();
+        settled = new CompletableFuture<>();
+        try {
+            // The layers are dropped behind the present micro-batch, however long that takes.
+            Blocking.await(running.bus().ask(Addresses.UNLOAD_ALL, true));
+            while (!deployments.isEmpty()) {
+                running.undeploy(deployments.removeLast());
+            }
+            Optional<String> refusal = reopen(next);
+            deploy(refusal.isEmpty() ? next : machine.profile());
+            draftBytes.forEach((coordinator, bytes) ->
+                    running.bus().ofCoordinator(coordinator).tell(Addresses.DRAFT_BYTES, bytes));
+            running.bus().tell(Addresses.MEMORY_OFFERED, stages.memoryBytes());
+            running.bus().broadcast(running.peers().nodeId(), new Command.NodeReady());
+            return refusal;
+        } finally {
+            settled.complete(true);
+        }
+    }
+
+    /** The old kernels are closed before, since a device is measured by its free memory. */
+    private Optional<String> reopen(Profile next) {
+        try {
+            stages = open(next);
+            return Optional.empty();
+        } catch (RuntimeException refused) {
+            stages = open(machine.profile());
+            return Optional.of(String.valueOf(refused.getMessage()));
+        }
+    }
+
+    /** The stage's verticle closes the kernels, unless the start has failed before it. */
+    void close() {
+        if (!hasStarted) {
+            stages.close();
+        }
+    }
+}
