@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.WebAddress;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.WebResponse;
@@ -79,13 +80,13 @@ final class BlobTarget implements ResumableDownload.Target {
     public void progress(long done, long size) throws IOException {
         header.arrived(done);
         if (size >= SHOWN_FROM_BYTES) {
-            listener.progress(file.path(), done, size);
+            listener.progress(new Progress(file.path(), done, size));
         }
     }
 
     @Override
     public void hashing(long done, long size) {
-        listener.hashing(file.path(), done, size);
+        listener.hashing(new Progress(file.path(), done, size));
     }
 
     /** The hash of what arrived. It can be asked once, after the download. */

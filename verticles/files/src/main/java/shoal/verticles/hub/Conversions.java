@@ -18,6 +18,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.FileRepair;
 
 /**
@@ -170,7 +171,11 @@ final class Conversions {
             boolean _ = ProjectorConverter.convert(
                     folder.location(), file.resolveSibling(ProjectorNames.forModel(name)), type);
             ModelConverter.resume(
-                    folder.location(), file, partial, type, (done, total) -> listener.converting(name, done, total));
+                    folder.location(),
+                    file,
+                    partial,
+                    type,
+                    (done, total) -> listener.converting(new Progress(name, done, total)));
         } catch (MalformedException refusal) {
             Files.deleteIfExists(partial);
             throw folder.labelled(refusal);

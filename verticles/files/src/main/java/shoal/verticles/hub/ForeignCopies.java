@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.progress.Progress;
 
 /**
  * Uses other programs' files where they lie. Links to them stay out of the hub's cache, because {@code hf cache rm} deletes what a
@@ -23,7 +24,8 @@ record ForeignCopies(HubSettings settings, ResolveListener listener) {
     private static final int BUFFER_BYTES = 1 << 20;
 
     /** The first of these files, if other programs have all of them; else null. */
-    @Nullable Path find(List<HubFile> parts) throws IOException {
+    @Nullable
+    Path find(List<HubFile> parts) throws IOException {
         List<Path> candidates = settings.libraries().files();
         var found = new LinkedHashMap<String, Path>();
         for (HubFile part : parts) {
@@ -37,7 +39,8 @@ record ForeignCopies(HubSettings settings, ResolveListener listener) {
     }
 
     /** The newest file of the same name, in an earlier snapshot or another program's folder; null if there is none. */
-    @Nullable Path earlierVersion(HubAddress address, HubFile file) {
+    @Nullable
+    Path earlierVersion(HubAddress address, HubFile file) {
         return settings.libraries().files().stream()
                 .filter(path -> path.toString().endsWith(GgufChoice.fileName(file.path()))
                         && path.toString().contains(address.modelName()))
@@ -95,7 +98,7 @@ record ForeignCopies(HubSettings settings, ResolveListener listener) {
                 for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
                     digest.update(buffer, 0, count);
                     done += count;
-                    listener.hashing(GgufChoice.fileName(wanted.path()), done, wanted.size());
+                    listener.hashing(new Progress(GgufChoice.fileName(wanted.path()), done, wanted.size()));
                 }
             }
             hash = HexFormat.of().formatHex(digest.digest());

@@ -2,6 +2,7 @@ package shoal.verticles.hub;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.Retries;
 
 /** Hears of downloads and conversions. A model that is ready on disk causes no call. */
@@ -11,20 +12,20 @@ public interface ResolveListener extends Retries.Listener {
         public void note(String line) {}
 
         @Override
-        public void progress(String file, long done, long total) {}
+        public void progress(Progress now) {}
     };
 
     /** Bytes of one file. It may be called from any thread. */
-    void progress(String file, long done, long total);
+    void progress(Progress now);
 
     /** As {@link #progress}, of a file that is read for its hash. */
-    default void hashing(String file, long done, long total) {
-        progress("hashing " + file, done, total);
+    default void hashing(Progress now) {
+        progress(now.named("hashing " + now.what()));
     }
 
     /** As {@link #progress}, of the file that a conversion writes. */
-    default void converting(String file, long done, long total) {
-        progress(file, done, total);
+    default void converting(Progress now) {
+        progress(now);
     }
 
     /** A download or a conversion begins to write, or has written, this file of the cache. */

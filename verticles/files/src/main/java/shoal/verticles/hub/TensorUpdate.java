@@ -19,6 +19,7 @@ import java.util.concurrent.Future;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SharedTensor;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.RemoteFile;
 import shoal.verticles.web.WebResponse;
@@ -150,7 +151,7 @@ final class TensorUpdate {
         while (bytes.hasRemaining()) {
             out.write(bytes);
         }
-        listener.progress(file.path(), out.position(), file.size());
+        listener.progress(new Progress(file.path(), out.position(), file.size()));
     }
 
     private WebResponse range(long first, long end) throws IOException {

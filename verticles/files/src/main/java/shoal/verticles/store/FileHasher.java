@@ -23,6 +23,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +37,7 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
+import shoal.verticles.progress.Progress;
 
 /** Hashes files and pieces, to identify a file and to find its correct pieces. */
 public final class FileHasher {
@@ -59,13 +61,6 @@ public final class FileHasher {
     private final @Nullable Path bookmarks;
     /** The passes that run now, by their subject. A pull and the piece server often find one file at the same moment. */
     private final Map<String, Pass> passes = new ConcurrentHashMap<>();
-
-    /** Hears of a pass on the thread that has asked for it, and may throw to end it. */
-    public interface Progress {
-        Progress NONE = (_, _, _) -> {};
-
-        void hashed(String file, long done, long total);
-    }
 
     /** The bytes that a pass hashes. Several threads call it at once. */
     interface Source {
@@ -105,10 +100,11 @@ public final class FileHasher {
      * @throws IOException if it changes meanwhile
      */
     Metainfo hash(Path path, Fingerprint before) throws IOException {
-        return hash(path, before, Progress.NONE);
+        return hash(path, before, _ -> {});
     }
 
-    Metainfo hash(Path path, Fingerprint before, Progress progress) throws IOException {
+    /** @param progress is called on this thread, and may throw to end the pass */
+    Metainfo hash(Path path, Fingerprint before, Consumer<Progress> progress) throws IOException {
         if (before.size() == 0) {
             throw new IOException(path + " is empty; there is nothing to share.");
         }
@@ -121,7 +117,7 @@ public final class FileHasher {
                             path.toRealPath() + " " + before,
                             before.size(),
                             (offset, target) -> FileWriter.readFully(channel, target, offset, path),
-                            done -> progress.hashed(name, done, before.size())));
+                            done -> progress.accept(new Progress(name, done, before.size()))));
         }
         before.requireStill(path);
         return metainfo;

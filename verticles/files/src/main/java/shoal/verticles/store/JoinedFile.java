@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
@@ -21,6 +22,7 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.progress.Progress;
 
 /**
  * The parts of a split set, read as the single GGUF file that joining them would give. Only the header is held in
@@ -60,10 +62,10 @@ public final class JoinedFile {
 
     /** Hashes the file, unless the store has the hashes from an earlier start. */
     public Metainfo metainfo(String name) throws IOException {
-        return metainfo(name, FileHasher.Progress.NONE);
+        return metainfo(name, _ -> {});
     }
 
-    public Metainfo metainfo(String name, FileHasher.Progress progress) throws IOException {
+    public Metainfo metainfo(String name, Consumer<Progress> progress) throws IOException {
         var key = new ByteWriter().putHash(Hash256.sha256(layout.header()));
         parts.forEach(key::putHash);
         Path note = Files.createDirectories(store.root().resolve("joined"))
@@ -71,8 +73,8 @@ public final class JoinedFile {
         try {
             return Metainfo.parse(Files.readAllBytes(note)).named(name);
         } catch (NoSuchFileException | MalformedException missingOrTorn) {
-            Metainfo hashed =
-                    Metainfo.of(name, hash(note.toString(), done -> progress.hashed(name, done, layout.size())));
+            Metainfo hashed = Metainfo.of(
+                    name, hash(note.toString(), done -> progress.accept(new Progress(name, done, layout.size()))));
             Files.write(note, hashed.toTorrent());
             return hashed;
         }

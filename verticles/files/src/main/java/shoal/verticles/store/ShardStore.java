@@ -28,6 +28,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.disk.BusyFiles;
+import shoal.verticles.progress.Progress;
 
 /**
  * The files of one process. Complete files lie under {@code shards} and partial ones under {@code partial}.
@@ -287,10 +288,10 @@ public final class ShardStore implements AutoCloseable {
      * @throws IOException if the file is unreadable, empty, a truncated model, or changes meanwhile
      */
     public StoredFile adopt(Path file) throws IOException {
-        return adopt(file, FileHasher.Progress.NONE);
+        return adopt(file, _ -> {});
     }
 
-    public StoredFile adopt(Path file, FileHasher.Progress progress) throws IOException {
+    public StoredFile adopt(Path file, Consumer<Progress> progress) throws IOException {
         return adopt(FileWriter.directoryOf(file), file.toAbsolutePath(), progress);
     }
 
@@ -299,10 +300,10 @@ public final class ShardStore implements AutoCloseable {
      * one of them is deleted.
      */
     public StoredFile adopt(Path directory, Path file) throws IOException {
-        return adopt(directory, file, FileHasher.Progress.NONE);
+        return adopt(directory, file, _ -> {});
     }
 
-    private StoredFile adopt(Path directory, Path file, FileHasher.Progress progress) throws IOException {
+    private StoredFile adopt(Path directory, Path file, Consumer<Progress> progress) throws IOException {
         Path path = directory.toRealPath().resolve(directory.relativize(file));
         Fingerprint before = Fingerprint.of(path);
         synchronized (this) {

@@ -29,6 +29,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.ResumableDownload;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -67,7 +68,7 @@ class ModelResolverTest {
             public void note(String line) {}
 
             @Override
-            public void progress(String name, long done, long total) {}
+            public void progress(Progress now) {}
         });
 
         String refusal = assertThrows(IOException.class, () -> resolver.resolve("pom.xml"))
@@ -127,7 +128,7 @@ class ModelResolverTest {
                     public void note(String line) {}
 
                     @Override
-                    public void progress(String name, long done, long total) {}
+                    public void progress(Progress now) {}
                 },
                 pauses::add);
         var file = new HubFile("m.gguf", size, "0".repeat(40), "0".repeat(64), "");
@@ -528,8 +529,8 @@ class ModelResolverTest {
             }
 
             @Override
-            public void progress(String file, long done, long total) {
-                assertTrue(done <= total);
+            public void progress(Progress now) {
+                assertTrue(now.done() <= now.total());
             }
         };
         return new ModelResolver(environment, listener, pauses::add).resolve(name);

@@ -85,19 +85,19 @@ class FileHasherTest {
         for (boolean changes : new boolean[] {false, true}) {
             assertThrows(
                     CancellationException.class,
-                    () -> new FileHasher(BlockHashers.best(), bookmarks)
-                            .hash(file, Fingerprint.of(file), (_, done, _) -> {
-                                if (done >= 40 << 20) {
-                                    throw new CancellationException();
-                                }
-                            }));
+                    () -> new FileHasher(BlockHashers.best(), bookmarks).hash(file, Fingerprint.of(file), now -> {
+                        long done = now.done();
+                        if (done >= 40 << 20) {
+                            throw new CancellationException();
+                        }
+                    }));
             if (changes) {
                 Files.write(file, new byte[] {2}, StandardOpenOption.WRITE);
                 Files.setLastModifiedTime(file, FileTime.fromMillis(0));
             }
             var told = new ArrayList<Long>();
             Metainfo found = new FileHasher(BlockHashers.best(), bookmarks)
-                    .hash(file, Fingerprint.of(file), (_, done, _) -> told.add(done));
+                    .hash(file, Fingerprint.of(file), now -> told.add(now.done()));
             assertEquals(new FileHasher(BlockHashers.best()).hash(file).piecesRoot(), found.piecesRoot());
             assertEquals(List.of(changes ? 4L << 20 : 44L << 20, size), List.of(told.getFirst(), told.getLast()));
             assertEquals(changes ? 1 : 0, bookmarks.toFile().list().length);

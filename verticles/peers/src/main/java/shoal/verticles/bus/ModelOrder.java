@@ -3,6 +3,7 @@ package shoal.verticles.bus;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import shoal.codec.wire.ModelPreset;
+import shoal.verticles.progress.Progress;
 
 /** A change to the swarm's models that a client asks of its machine. */
 public sealed interface ModelOrder {
@@ -13,19 +14,7 @@ public sealed interface ModelOrder {
      * @param hubToken that user's token for this one pull; empty for the machine's own
      * @param progress is called on any thread, and returns whether the client still listens. The pull goes on without it
      */
-    record Pull(String name, boolean isLocal, String hubToken, Predicate<Step> progress) implements ModelOrder {}
-
-    /** @param total in bytes; 0 for a step without progress */
-    record Step(String status, long completed, long total, boolean isNote) {
-        public Step(String status, long completed, long total) {
-            this(status, completed, total, false);
-        }
-
-        /** No progress, but something that the user is to read also where no progress is shown. */
-        public static Step note(String line) {
-            return new Step(line, 0, 0, true);
-        }
-    }
+    record Pull(String name, boolean isLocal, String hubToken, Predicate<Progress> progress) implements ModelOrder {}
 
     /** @param sourcesOnly whether only the safetensors of its conversion go */
     record Delete(String name, boolean sourcesOnly) implements ModelOrder {}

@@ -35,12 +35,12 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.ModelOrder;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.hub.DiskSpace;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -71,11 +71,11 @@ final class Deliveries {
     }
 
     /** Returns when the layers have arrived, or are not worth the wait. */
-    void deliver(String model, Survey survey, Consumer<ModelOrder.Step> listener) {
+    void deliver(String model, Survey survey, Consumer<Progress> listener) {
         survey.list().find(model).map(ModelEntry::files).ifPresent(files -> deliver(files, survey, listener));
     }
 
-    private void deliver(ModelFiles files, Survey survey, Consumer<ModelOrder.Step> listener) {
+    private void deliver(ModelFiles files, Survey survey, Consumer<Progress> listener) {
         List<ModelFiles.Share> plan = plan(files.root(), survey);
         var progress = new DeliveryProgress(plan, System.nanoTime());
         while (progress.isWorthWaiting(System.nanoTime())) {
@@ -90,21 +90,20 @@ final class Deliveries {
                 } else {
                     progress.failed(stage);
                     String why = answer.failed() ? Host.reason(answer.cause()) : "it gave a wrong answer.";
-                    listener.accept(new ModelOrder.Step(
-                            names(List.of(stage)) + " gets its layers with the first request: " + why, 0, 0));
+                    listener.accept(
+                            Progress.step(names(List.of(stage)) + " gets its layers with the first request: " + why));
                 }
             });
             if (progress.totalBytes() > 0) {
-                listener.accept(new ModelOrder.Step(
-                        "sending the layers to their machines", progress.bytes(), progress.totalBytes()));
+                listener.accept(
+                        new Progress("sending the layers to their machines", progress.bytes(), progress.totalBytes()));
             }
             if (!progress.open().isEmpty()) {
                 LockSupport.parkNanos(FOLLOW_NANOS);
             }
         }
         if (!progress.open().isEmpty()) {
-            listener.accept(
-                    new ModelOrder.Step("the layers of " + names(progress.open()) + " arrive in the background", 0, 0));
+            listener.accept(Progress.step("the layers of " + names(progress.open()) + " arrive in the background"));
         }
     }
 

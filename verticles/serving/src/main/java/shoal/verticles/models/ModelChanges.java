@@ -20,6 +20,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.ModelOrder;
 import shoal.verticles.membership.ModelBook;
+import shoal.verticles.progress.Progress;
 
 /** Carries out clients' orders. Each begins and ends with a survey, so it sees what others changed, and they see its result. It blocks. */
 record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores keeper, Deliveries deliveries) {
@@ -86,12 +87,12 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
                     ErrorCode.MALFORMED, entry.name() + " is a copy of " + entry.source() + ". Pull that.");
         }
         Pull own = isComing ? null : pulls.begin(name, host.withHubToken(order.hubToken()));
-        var step = new ModelOrder.Step(Pulls.BEGINNING, 0, 0);
+        var step = Progress.step(Pulls.BEGINNING);
         while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
             LockSupport.parkNanos(FOLLOW_NANOS);
             if (own != null && !own.end().isDone() && !own.isCancelled()) {
                 step = pulls.report(own)
-                        .map(now -> new ModelOrder.Step(now.status(), now.completed(), now.total()))
+                        .map(now -> new Progress(now.status(), now.completed(), now.total()))
                         .orElse(step);
                 continue;
             }
@@ -111,7 +112,7 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
                     deliver(name.shown(), survey, order);
                     return;
                 }
-                case PULLING -> step = new ModelOrder.Step(now.reason(), now.completed(), now.total());
+                case PULLING -> step = new Progress(now.reason(), now.completed(), now.total());
                 case INCOMPLETE, FAILED -> throw new CommandException(name.shown() + ": " + now.reason());
             }
         }
@@ -122,7 +123,7 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
     }
 
     private static void tell(ModelOrder.Pull order, String line) {
-        boolean _ = order.progress().test(ModelOrder.Step.note(line));
+        boolean _ = order.progress().test(Progress.note(line));
     }
 
     private void deliver(String name, Survey survey, ModelOrder.Pull order) {

@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
@@ -38,7 +39,7 @@ import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
 import shoal.verticles.hub.OwnDownloads;
 import shoal.verticles.membership.ModelBook;
-import shoal.verticles.store.FileHasher;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.JoinedFile;
 import shoal.verticles.store.ShardStore;
@@ -136,10 +137,10 @@ final class ModelDisk {
 
     /** Serves a file or a set where it lies, as {@code file}. */
     Frame.FileEntry serve(String name, String file, List<Path> parts) throws IOException {
-        return serve(name, file, parts, FileHasher.Progress.NONE);
+        return serve(name, file, parts, _ -> {});
     }
 
-    Frame.FileEntry serve(String name, String file, List<Path> parts, FileHasher.Progress progress) throws IOException {
+    Frame.FileEntry serve(String name, String file, List<Path> parts, Consumer<Progress> progress) throws IOException {
         // Sets are joined only in the folders that the piece server watches.
         List<Path> places = partsOf(
                 parts.size() == 1
@@ -161,17 +162,13 @@ final class ModelDisk {
                 .map(stored -> stored.metainfo().name())
                 .toList();
         return parts.stream().allMatch(Files::exists) && whole.containsAll(SplitSet.fileNames(file))
-                ? Optional.of(adopt(
-                        name,
-                        Objects.requireNonNullElse(SplitSet.joinedName(file), file),
-                        parts,
-                        parts,
-                        FileHasher.Progress.NONE))
+                ? Optional.of(
+                        adopt(name, Objects.requireNonNullElse(SplitSet.joinedName(file), file), parts, parts, _ -> {}))
                 : Optional.empty();
     }
 
     private Frame.FileEntry adopt(
-            String name, String file, List<Path> places, List<Path> parts, FileHasher.Progress progress)
+            String name, String file, List<Path> places, List<Path> parts, Consumer<Progress> progress)
             throws IOException {
         var hashed = new ArrayList<Metainfo>();
         var paths = new ArrayList<String>();

@@ -13,6 +13,7 @@ import shoal.codec.models.Pulls;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.ResolveListener;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.Retries;
 
 /** One run of {@link Pulls}, as its work sees it: it tells the steps, and notes the files. Any thread may call it. */
@@ -77,19 +78,19 @@ final class Pull implements ResolveListener {
     }
 
     @Override
-    public void progress(String file, long done, long total) {
+    public void progress(Progress now) {
         isUnderWay = true;
-        step("pulling " + file, done, total);
+        step("pulling " + now.what(), now.done(), now.total());
     }
 
     @Override
-    public void hashing(String file, long done, long total) {
-        compute("hashing " + file, done, total);
+    public void hashing(Progress now) {
+        compute("hashing " + now.what(), now.done(), now.total());
     }
 
     @Override
-    public void converting(String file, long done, long total) {
-        compute("converting to " + file, done, total);
+    public void converting(Progress now) {
+        compute("converting to " + now.what(), now.done(), now.total());
     }
 
     /** A machine looks at its user's other programs only while it is busy. */

@@ -22,6 +22,7 @@ import shoal.codec.swarm.Bitfield;
 import shoal.verticles.hub.DiskSpace;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.parts.PartNeeds;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -109,8 +110,8 @@ final class SpreadPull {
         long ownBytes = own.sizeIn(pieces);
         pull.promise(ownBytes);
         pass.files().forEach(pull::writes);
-        MerkleTree.Result tree =
-                pass.hash(shares, own, host.store().hasher(), done -> pull.progress(name, done, pieces.length()));
+        MerkleTree.Result tree = pass.hash(
+                shares, own, host.store().hasher(), done -> pull.progress(new Progress(name, done, pieces.length())));
         StoredFile begun = host.store().begin(Metainfo.of(file, tree), 0);
         Hash256 root = begun.piecesRoot();
         host.disk().claim(root, name);

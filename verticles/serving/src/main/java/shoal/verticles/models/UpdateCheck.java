@@ -11,6 +11,7 @@ import shoal.verticles.config.Variable;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
+import shoal.verticles.progress.Progress;
 
 /** Asks the hub whether a model's publisher has changed it since it was pulled. It blocks. */
 record UpdateCheck(Host host, Consumer<String> notes) implements ResolveListener {
@@ -54,5 +55,5 @@ record UpdateCheck(Host host, Consumer<String> notes) implements ResolveListener
     }
 
     @Override
-    public void progress(String file, long done, long total) {}
+    public void progress(Progress now) {}
 }

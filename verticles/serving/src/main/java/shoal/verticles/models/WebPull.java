@@ -16,6 +16,7 @@ import shoal.codec.base.ModelName;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.hub.DiskSpace;
 import shoal.verticles.hub.HubToken;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.Retries;
@@ -90,7 +91,7 @@ record WebPull(Pull pull, Path partial, long roomBytes) implements ResumableDown
     @Override
     public void progress(long done, long size) throws IOException {
         requireRoom(done);
-        pull.progress(ModelName.withoutFolders(pull.note().name().shown()), done, size);
+        pull.progress(new Progress(ModelName.withoutFolders(pull.note().name().shown()), done, size));
     }
 
     private void requireRoom(long bytes) throws PermanentFailureException {

@@ -24,7 +24,7 @@ final class ComingShard implements Local.Coming {
     final Promise<Local.StageOpened> opened = Promise.promise();
 
     /** Used on the verticle's context alone. */
-    final ProgressMeter meter = new ProgressMeter();
+    final ShardReports reports = new ShardReports();
 
     private volatile @Nullable Hash256 root;
     private volatile @Nullable Arrival arrival;
@@ -47,7 +47,8 @@ final class ComingShard implements Local.Coming {
     }
 
     /** Null while the file has not begun to come. */
-    @Nullable Hash256 root() {
+    @Nullable
+    Hash256 root() {
         return root;
     }
 
@@ -75,7 +76,8 @@ final class ComingShard implements Local.Coming {
     }
 
     /** Layers that have been taken over; null while none has begun. */
-    @Nullable Integer layersReady() {
+    @Nullable
+    Integer layersReady() {
         return layersReady;
     }
 

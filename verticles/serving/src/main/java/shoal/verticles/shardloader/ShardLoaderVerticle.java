@@ -166,17 +166,17 @@ public final class ShardLoaderVerticle extends VerticleBase {
         coming.values().stream()
                 .filter(shard -> Objects.equals(news.piecesRoot(), shard.root()))
                 .forEach(shard -> {
-                    if (shard.meter.heard(news)) {
+                    if (shard.reports.heard(news)) {
                         tellProgress(shard);
                     }
                 });
     }
 
     private void tellProgress(ComingShard shard) {
-        Command.ShardProgress told = shard.meter.tell(shard.command.shardId(), shard.layersReady());
+        Command.ShardProgress told = shard.reports.tell(shard.command.shardId(), shard.layersReady());
         if (told != null) {
             broadcast(told);
-            if (shard.meter.hasMoved()) {
+            if (shard.reports.hasMoved()) {
                 log(told);
             }
         }
@@ -187,7 +187,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         ComingShard shard = coming.get(command);
         Integer layers = shard == null ? null : shard.layersReady();
         if (shard != null && layers != null) {
-            Command.ShardProgress told = shard.meter.again(layers);
+            Command.ShardProgress told = shard.reports.again(layers);
             if (told != null) {
                 broadcast(told);
             }
@@ -304,7 +304,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 .as(command.urgency());
         ask(command, wish)
                 .onSuccess(_ -> {
-                    shard.meter.whole();
+                    shard.reports.whole();
                     tellProgress(shard);
                 })
                 .compose(fetched -> vertx.executeBlocking(

@@ -18,6 +18,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.ModelOrder;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
+import shoal.verticles.progress.Progress;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -60,7 +61,7 @@ public record ModelRoutes(
     }
 
     private Future<?> pull(RoutingContext request, ObjectNode body) {
-        var lines = new ProgressLines(request, body);
+        var lines = new PullReply(request, body);
         return lines.endWith(bodies.onWorker(request, () -> {
                     boolean isLocal = isLocal(localSecret, request);
                     return new ModelOrder.Pull(name(body, "model"), isLocal, hubToken(request, isLocal), lines::tell);
@@ -90,13 +91,13 @@ public record ModelRoutes(
 
     /** As in Ollama, a model that the swarm lacks is pulled first. */
     private Future<?> create(RoutingContext request, ObjectNode body) {
-        var lines = new ProgressLines(request, body);
+        var lines = new PullReply(request, body);
         return lines.endWith(bodies.onWorker(
                         request,
                         () -> new ModelOrder.Copy(
                                 name(body, "model"),
                                 name(body, "from"),
-                                Modelfile.read(body, note -> lines.tell(new ModelOrder.Step(note, 0, 0))),
+                                Modelfile.read(body, note -> lines.tell(Progress.step(note))),
                                 overlays(localSecret, request, body)))
                 .compose(copy -> order(copy)
                         .recover(failure -> failure instanceof ApiException refusal && refusal.status() == 404

@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Hash256;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
@@ -68,7 +68,7 @@ public final class DownloadRehearsal {
                             directory,
                             directory,
                             0,
-                            new TransferProgress(environment, false))
+                            new ProgressDisplay(environment))
                     .run(new WebClient(variables, new HubToken(variables)));
             Models.resolve("hf.co/shoal/rehearsal", environment.withVariables(variables));
         } finally {

@@ -44,7 +44,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
@@ -54,6 +54,7 @@ import shoal.verticles.hub.HubToken;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.web.Tokens;
@@ -235,7 +236,7 @@ public final class FetchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        var progress = new TransferProgress(environment, json);
+        var progress = new ProgressDisplay(environment, json);
         if (WebAddress.isMeant(what)) {
             return fetchAddress(WebAddress.parse(what), progress);
         }
@@ -271,9 +272,7 @@ public final class FetchCommand implements Callable<Integer> {
             peer.bus.listen(
                     Addresses.FETCH_PROGRESS,
                     now -> progress.tell(
-                            ErrorLine.printable(now.name()),
-                            now.verifiedBytes(),
-                            now.size(),
+                            new Progress(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size()),
                             Local.Source.named(now.bytesBySource())));
             ConsoleLog.onlyWarnings(
                     environment, PieceServerVerticle.class.getPackageName()); // Its list of files is not needed here.
@@ -476,7 +475,7 @@ public final class FetchCommand implements Callable<Integer> {
         return hash == null ? null : target(new MagnetLink(new InfoHash(hash), link.name(), List.of()));
     }
 
-    private Integer fetchAddress(URI address, TransferProgress progress) throws IOException {
+    private Integer fetchAddress(URI address, ProgressDisplay progress) throws IOException {
         if (layers != null) {
             throw new MalformedException("--layers needs a hash to check pieces by. Name the file by its info-hash, and"
                     + " give the address with --web-seed.");
@@ -505,7 +504,7 @@ public final class FetchCommand implements Callable<Integer> {
      * Seeds for a short time after the download, or other downloaders would fetch this machine's pieces from the seeder
      * again.
      */
-    private static void handOn(Vertx vertx, PieceServerVerticle server, double seconds, TransferProgress progress) {
+    private static void handOn(Vertx vertx, PieceServerVerticle server, double seconds, ProgressDisplay progress) {
         long mostMillis = Math.clamp((long) (seconds * 1000 / STAYS_ONE_IN), 1, MOST_STAYING_MILLIS);
         Future<?> alone = server.untilAlone(mostMillis);
         long telling = vertx.setTimer(

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -26,7 +25,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
@@ -35,6 +34,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
@@ -49,10 +49,10 @@ final class MagnetModel {
     private final String name;
     private final Environment environment;
     private final LinkAccess access;
-    private final TransferProgress progress;
+    private final ProgressDisplay progress;
     private final List<Path> others = new ArrayList<>();
 
-    MagnetModel(TorrentLink link, Environment environment, LinkAccess access, TransferProgress progress) {
+    MagnetModel(TorrentLink link, Environment environment, LinkAccess access, ProgressDisplay progress) {
         this.link = link;
         this.environment = environment;
         this.access = access;
@@ -177,7 +177,7 @@ final class MagnetModel {
         }
         peer.bus.listen(
                 Addresses.FETCH_PROGRESS,
-                now -> progress.tell(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size(), Map.of()));
+                now -> progress.tell(new Progress(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size())));
         List<Path> paths = files.stream()
                 .map(file -> ask(peer, file, new Local.Part.Whole()).path())
                 .toList();

@@ -16,6 +16,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.CacheRepair;
 import shoal.verticles.hub.ResolveListener;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.web.FileRepair;
 import shoal.verticles.web.WebClient;
@@ -31,7 +32,7 @@ public final class ModelOrigins {
         }
 
         @Override
-        public void progress(String file, long done, long total) {}
+        public void progress(Progress now) {}
     };
 
     private final Environment environment;

@@ -7,7 +7,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
 import shoal.codec.base.ModelName;
@@ -15,7 +14,7 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.machine.ListedModel;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Links;
@@ -26,6 +25,7 @@ import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.power.SleepLock;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.web.Retries;
 
 /** Resolves model names for commands and benches, with progress on standard error. */
@@ -237,7 +237,7 @@ public final class Models {
     }
 
     private static final class Display implements ResolveListener, AutoCloseable {
-        private final TransferProgress bar;
+        private final ProgressDisplay bar;
         private final Duration patience;
         private volatile String awaited = "";
 
@@ -249,7 +249,7 @@ public final class Models {
 
         Display(Environment environment, Duration patience) {
             this.environment = environment;
-            bar = new TransferProgress(environment, false);
+            bar = new ProgressDisplay(environment);
             this.patience = patience;
         }
 
@@ -273,8 +273,8 @@ public final class Models {
         }
 
         @Override
-        public void progress(String file, long done, long total) {
-            bar.tell(ErrorLine.printable(file), done, total, Map.of());
+        public void progress(Progress now) {
+            bar.tell(now);
         }
 
         @Override

@@ -6,7 +6,6 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -15,11 +14,12 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Home;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.push.PushSender;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -82,7 +82,7 @@ public final class PushCommand implements Callable<Integer> {
             }
         }
         Path scratch = CommandPeer.passingDirectory(environment, "shoal-push-");
-        var progress = new TransferProgress(environment, json);
+        var progress = new ProgressDisplay(environment, json);
         try (CommandPeer peer = CommandPeer.open(environment, scratch, secretFile, key)) {
             PushSender sender = Blocking.await(
                     peer.endpoint.connect(target).compose(connection -> PushSender.open(peer.vertx, connection)));
@@ -94,12 +94,14 @@ public final class PushCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private void push(PushSender sender, Path file, Metainfo metainfo, TransferProgress progress) {
-        var fileProgress = new TransferProgress(environment, json);
+    private void push(PushSender sender, Path file, Metainfo metainfo, ProgressDisplay progress) {
+        var fileProgress = new ProgressDisplay(environment, json);
         PushSender.Pushed pushed;
         try {
             pushed = Blocking.await(sender.push(
-                    file, metainfo, there -> fileProgress.tell(metainfo.name(), there, metainfo.length(), Map.of())));
+                    file,
+                    metainfo,
+                    there -> fileProgress.tell(new Progress(metainfo.name(), there, metainfo.length()))));
         } finally {
             fileProgress.endLine();
         }

@@ -22,7 +22,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
-import shoal.verticles.cli.common.ProgressLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
@@ -186,10 +186,10 @@ public final class SeedCommand implements Callable<Integer> {
     static List<StoredFile> adopt(Environment environment, CommandPeer peer, List<Path> files) throws IOException {
         var seeded = new ArrayList<StoredFile>();
         for (Path file : files) {
-            var hashing = new ProgressLine(environment, "hashing " + file);
-            hashing.bytes(Files.size(file)); // Several threads hash the file, and report no progress.
-            seeded.add(peer.store.adopt(file));
-            hashing.end();
+            try (var display = new ProgressDisplay(environment)) {
+                display.show("hashing " + file);
+                seeded.add(peer.store.adopt(file));
+            }
         }
         peer.store.keepOnly(seeded); // The store may remember files of earlier runs, which must not be seeded.
         return seeded;

@@ -20,7 +20,7 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.cli.common.ProgressLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
@@ -107,12 +107,9 @@ public final class TorrentCommand implements Callable<Integer> {
         if (!Files.isRegularFile(file)) {
             throw new IOException(file + " is no file. Name a single file; a directory is shared file by file.");
         }
-        var progress = new ProgressLine(environment, "hashing " + file);
-        progress.bytes(Files.size(file)); // Several threads hash the file, and report no progress.
-        try {
+        try (var display = new ProgressDisplay(environment)) {
+            display.show("hashing " + file);
             return new FileHasher(BlockHashers.best()).hash(file);
-        } finally {
-            progress.end();
         }
     }
 }

@@ -7,7 +7,6 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
@@ -19,9 +18,10 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HeaderWatch;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.store.FileWriter;
 import shoal.verticles.store.GgufLength;
 import shoal.verticles.store.GgufListing;
@@ -48,7 +48,7 @@ final class WebDownload {
     private final URI address;
     private final Path folder;
     private final Path store;
-    private final TransferProgress progress;
+    private final ProgressDisplay progress;
     private final long bytesPerSecond;
 
     /**
@@ -69,7 +69,7 @@ final class WebDownload {
             Path folder,
             Path store,
             long bytesPerSecond,
-            TransferProgress progress) {
+            ProgressDisplay progress) {
         this.environment = environment;
         this.bytesPerSecond = bytesPerSecond;
         this.address = address;
@@ -283,7 +283,7 @@ final class WebDownload {
         @Override
         public void progress(long done, long size) throws IOException {
             Objects.requireNonNull(header).arrived(done);
-            progress.tell(name, done, size, Map.of());
+            progress.tell(new Progress(name, done, size));
         }
     }
 }

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.WebAddress;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.web.FileRepair;
@@ -29,7 +29,7 @@ final class WebModel {
 
     private WebModel() {}
 
-    static Path resolve(String text, Environment environment, TransferProgress progress, Retries.Listener waiting)
+    static Path resolve(String text, Environment environment, ProgressDisplay progress, Retries.Listener waiting)
             throws IOException {
         URI address = WebAddress.parse(LinkText.clean(text));
         String key = Hash256.sha256(address.toString().getBytes(StandardCharsets.UTF_8))

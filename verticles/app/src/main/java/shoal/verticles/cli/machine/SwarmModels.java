@@ -12,14 +12,15 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
-import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.config.Suggestion;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.ModelResolver;
+import shoal.verticles.progress.Progress;
 import shoal.verticles.service.OwnProgram;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -140,7 +141,8 @@ public record SwarmModels(
     }
 
     /** What could make a pulled model's answers faster; null if nothing is known, or the swarm has it. */
-    @Nullable DraftOffer offer(String typed, JsonNode pulled, SwarmStoreOption store) throws IOException, InterruptedException {
+    @Nullable
+    DraftOffer offer(String typed, JsonNode pulled, SwarmStoreOption store) throws IOException, InterruptedException {
         if (pulled.path("has_draft_file").asBoolean(false)) {
             return null;
         }
@@ -167,7 +169,7 @@ public record SwarmModels(
 
     /** Shows the progress, and returns the model's entry. @param json whether the progress goes to standard output, as Ollama's lines before that of success */
     JsonNode pull(String typed, boolean json) throws IOException, InterruptedException {
-        var bar = new TransferProgress(environment, false);
+        var bar = new ProgressDisplay(environment);
         var told = new AtomicReference<>("");
         Lifetime.Hook goesOn = environment
                 .lifetime()
@@ -198,11 +200,10 @@ public record SwarmModels(
                             bar.endLine();
                             Terminal.noteWrapped(environment, status);
                         } else if (step.has("total")) {
-                            bar.tell(
+                            bar.tell(new Progress(
                                     status,
                                     step.path("completed").asLong(0),
-                                    step.path("total").asLong(),
-                                    Map.of());
+                                    step.path("total").asLong()));
                         } else if (!isRepeated) {
                             bar.endLine();
                             bar.remark(status);

@@ -2,15 +2,15 @@ package shoal.verticles.cli.model;
 
 import java.io.UncheckedIOException;
 import java.util.Locale;
-import java.util.Map;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.ModelArrival;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.progress.Progress;
 
 /**
  * Tells on standard error how much of a model has arrived. The bar is drawn only while the user waits, never while an answer is printed.
@@ -19,14 +19,14 @@ import shoal.verticles.environment.Environment;
 final class ArrivalDisplay implements ModelArrival.Listener, AutoCloseable {
     private final Environment environment;
     private final @Nullable ModelArrival arrival;
-    private final TransferProgress bar;
+    private final ProgressDisplay bar;
     private @Nullable ChatInput input;
     private boolean waiting;
     private boolean toldFirstToken;
 
     ArrivalDisplay(Environment environment, FoundModel model) {
         this.environment = environment;
-        bar = new TransferProgress(environment, false);
+        bar = new ProgressDisplay(environment);
         arrival = model.arrival();
         if (arrival != null) {
             arrival.listen(this);
@@ -85,7 +85,7 @@ final class ArrivalDisplay implements ModelArrival.Listener, AutoCloseable {
     @Override
     public synchronized void progress(long verifiedBytes) {
         if (arrival != null && waiting) {
-            bar.tell(ErrorLine.printable(arrival.name()), verifiedBytes, arrival.size(), Map.of());
+            bar.tell(new Progress(ErrorLine.printable(arrival.name()), verifiedBytes, arrival.size()));
         }
         if (arrival != null && input != null) {
             input.status(status(verifiedBytes, arrival.size()));

@@ -8,7 +8,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.cli.common.Output;
-import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.WordWrap;
@@ -31,7 +31,7 @@ final class ChatReply {
     private boolean thinking;
 
     /** Shows that the model is at work while its thoughts are hidden. */
-    private @Nullable StatusLine hidden;
+    private @Nullable ProgressDisplay hidden;
 
     ChatReply(Environment environment, ChatSettings settings) {
         this.environment = environment;
@@ -65,7 +65,7 @@ final class ChatReply {
             print(err, thoughtWrap, thinking ? more : "(thinking) " + more);
             thinking = true;
         } else if (!settings.json && !begun && hidden == null && TerminalSize.isTerminal(environment)) {
-            hidden = new StatusLine(environment);
+            hidden = new ProgressDisplay(environment);
             hidden.show("thinking");
         }
         thought.append(more);
@@ -73,7 +73,7 @@ final class ChatReply {
 
     private void endHidden() {
         if (hidden != null) {
-            hidden.show("");
+            hidden.close();
             hidden = null;
         }
     }

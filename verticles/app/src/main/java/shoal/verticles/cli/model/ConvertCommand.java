@@ -19,11 +19,12 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelResolver;
+import shoal.verticles.progress.Progress;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Converts a safetensors checkpoint to a GGUF file. */
@@ -73,12 +74,15 @@ public final class ConvertCommand implements Callable<Integer> {
         FileType wanted = type == null ? null : FileType.of(type, ModelConverter.types());
         ModelResolver.Checkpoint source = Models.checkpoint(
                 environment, modelName, wanted, out.toAbsolutePath().resolveSibling(""));
-        var progress = new TransferProgress(environment, false);
+        var progress = new ProgressDisplay(environment);
         String label = String.valueOf(out.getFileName());
         Path projector;
         try {
             ModelConverter.convert(
-                    source.folder(), out, source.type(), (done, total) -> progress.tell(label, done, total, Map.of()));
+                    source.folder(),
+                    out,
+                    source.type(),
+                    (done, total) -> progress.tell(new Progress(label, done, total)));
             Path beside = out.resolveSibling(ProjectorNames.forModel(label));
             projector = ProjectorConverter.convert(source.folder(), beside, source.type()) ? beside : null;
         } catch (MalformedException refused) {

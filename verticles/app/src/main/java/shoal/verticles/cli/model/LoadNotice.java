@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.environment.Environment;
@@ -19,7 +19,7 @@ final class LoadNotice implements AutoCloseable {
 
     private final Environment environment;
     private final Thread asking;
-    private @Nullable StatusLine line;
+    private @Nullable ProgressDisplay line;
     private String said = "";
     private long loggedNanos = System.nanoTime() - LOG_INTERVAL.toNanos();
     private boolean isInLine;
@@ -76,7 +76,7 @@ final class LoadNotice implements AutoCloseable {
         }
         said = reason;
         if (TerminalSize.isTerminal(environment)) {
-            line = line == null ? new StatusLine(environment) : line;
+            line = line == null ? new ProgressDisplay(environment) : line;
             line.show(reason);
         } else if (!reason.isEmpty() && System.nanoTime() - loggedNanos >= LOG_INTERVAL.toNanos()) {
             loggedNanos = System.nanoTime();
@@ -87,6 +87,9 @@ final class LoadNotice implements AutoCloseable {
     /** The answer goes on, or has begun. */
     synchronized void end() {
         show("");
+        if (line != null) {
+            line.close();
+        }
         line = null;
         ended = true;
     }

@@ -15,7 +15,8 @@ import picocli.CommandLine.Option;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
-import shoal.verticles.cli.common.ProgressLine;
+import shoal.codec.base.ByteSize;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
@@ -76,9 +77,16 @@ public final class MakeModelCommand implements Callable<Integer> {
         }
         Recipe recipe = Recipe.of(name);
         FileType wanted = FileType.of(type);
-        var progress = new ProgressLine(environment, "writing " + target);
-        long bytes = RandomModel.write(recipe, wanted, pure, seed, target, progress::bytes);
-        progress.end();
+        long bytes;
+        try (var display = new ProgressDisplay(environment)) {
+            bytes = RandomModel.write(
+                    recipe,
+                    wanted,
+                    pure,
+                    seed,
+                    target,
+                    done -> display.show("writing " + target.getFileName() + ": " + ByteSize.text(done)));
+        }
         Map<String, Object> result = new LinkedHashMap<>();
         result.put("file", target.toString());
         result.put("like", name);

@@ -13,8 +13,9 @@ import picocli.CommandLine.Parameters;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.ModelQuantizer;
+import shoal.codec.base.ByteSize;
 import shoal.codec.base.MalformedException;
-import shoal.verticles.cli.common.ProgressLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
@@ -74,14 +75,18 @@ public final class QuantizeCommand implements Callable<Integer> {
         int count = threads == 0 ? KernelSettings.defaults().threads() : threads;
         var request = new ModelQuantizer.Request(FileType.of(type, ModelQuantizer.TYPES), pure, requantise, count);
         Path in = Models.resolve(modelName, environment);
-        var progress = new ProgressLine(environment, "writing " + out);
+
         ModelQuantizer.Result result;
-        try {
-            result = ModelQuantizer.quantise(in, out, request, progress::bytes);
+        try (var display = new ProgressDisplay(environment)) {
+            result = ModelQuantizer.quantise(
+                    in,
+                    out,
+                    request,
+                    done -> display.show("writing " + out.getFileName() + ": " + ByteSize.text(done)));
         } catch (MalformedException malformed) {
             throw LocalModel.inFile(in, malformed);
         }
-        progress.end();
+
         Map<String, Object> told = new LinkedHashMap<>();
         told.put("file", out.toString());
         told.put("bytes_before", result.bytesBefore());

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.gpu.GgmlProvider;
-import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.disk.AtomicFile;
@@ -181,7 +181,7 @@ final class Background {
     boolean awaitStart(BooleanSupplier mayRun) throws IOException, InterruptedException {
         var started = new CountDownLatch(1);
         Thread asking = Thread.ofPlatform().daemon().name("start").start(() -> ask(started));
-        var out = new StatusLine(environment);
+        var out = new ProgressDisplay(environment);
         out.show("starting");
         try {
             for (long until = System.nanoTime() + START_TIMEOUT.toNanos(); System.nanoTime() - until < 0; ) {

@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.member.Administration;
 import shoal.verticles.cli.common.Columns;
-import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -311,14 +311,11 @@ public final class ConfigCommand implements Callable<Integer> {
     private boolean holdsAtOnce(MachineStore running, String key, JsonNode value, SavedSettings before)
             throws IOException {
         Reply.Setting reply;
-        var waiting = new StatusLine(environment);
-        waiting.show("applying it");
-        try {
+        try (var display = new ProgressDisplay(environment)) {
+            display.show("applying it");
             reply = running.give(new Order.Setting(key, value));
         } catch (IOException olderOrStarting) {
             return false;
-        } finally {
-            waiting.show("");
         }
         if (reply.refusal() != null) {
             before.write();

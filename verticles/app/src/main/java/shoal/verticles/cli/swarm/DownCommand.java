@@ -5,7 +5,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
@@ -44,12 +44,9 @@ public final class DownCommand implements Callable<Integer> {
             return wouldRestart;
         }
 
-        var out = new StatusLine(environment);
-        out.show("ending");
-        try {
+        try (var display = new ProgressDisplay(environment)) {
+            display.show("ending");
             environment.lifetime().terminate(process);
-        } finally {
-            out.show("");
         }
         return true;
     }

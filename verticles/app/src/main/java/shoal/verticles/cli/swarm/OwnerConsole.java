@@ -19,7 +19,7 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ModelState;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
@@ -48,7 +48,7 @@ final class OwnerConsole implements AutoCloseable {
     private final OwnerMembership owner;
     private final SwarmBook book;
     private final SwarmView view;
-    private final StatusLine out;
+    private final ProgressDisplay out;
     private final boolean invites;
     private final Semaphore news = new Semaphore(0);
     private final Map<String, String> said = new HashMap<>();
@@ -62,7 +62,7 @@ final class OwnerConsole implements AutoCloseable {
     private boolean hasStarted;
     private long waitsSinceNanos = System.nanoTime();
 
-    OwnerConsole(Environment environment, OwnerMembership owner, SwarmBook book, StatusLine out, boolean invites) {
+    OwnerConsole(Environment environment, OwnerMembership owner, SwarmBook book, ProgressDisplay out, boolean invites) {
         this.environment = environment;
         this.out = out;
         this.owner = owner;

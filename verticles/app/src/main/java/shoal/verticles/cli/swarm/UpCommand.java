@@ -20,7 +20,7 @@ import shoal.codec.member.Member;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
-import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.files.LinkAccess;
 import shoal.verticles.cli.files.ModelOrigins;
@@ -220,7 +220,7 @@ public final class UpCommand implements Callable<Integer> {
             throws IOException, InterruptedException {
         VectorModule.requireFor(settings.profile().compute().kernels());
         MachineOptions.logByNames(environment, book);
-        var out = new StatusLine(environment);
+        var out = new ProgressDisplay(environment);
         machineOptions.endOnSignal(() -> {
             out.show("");
             environment.note("\nThe swarm is kept: shoal up starts it again.");

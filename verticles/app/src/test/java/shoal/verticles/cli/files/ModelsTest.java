@@ -35,6 +35,7 @@ import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.pieceserver.PieceServerVerticle;
+import shoal.verticles.progress.Progress;
 
 /** Models that are named by where they lie: other programs' folders, the store, and magnet links. */
 final class ModelsTest {
@@ -169,7 +170,7 @@ final class ModelsTest {
             }
 
             @Override
-            public void progress(String file, long done, long total) {}
+            public void progress(Progress now) {}
         });
         assertEquals(
                 new ModelPreset(

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.metainfo.Pieces;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.web.Tokens;
 import shoal.verticles.web.WebClient;
@@ -46,7 +46,7 @@ class WebDownloadTest {
                     directory,
                     directory,
                     0,
-                    new TransferProgress(Environment.ofProcess(), true));
+                    new ProgressDisplay(Environment.ofProcess(), true));
             var refused = assertThrows(IOException.class, () -> download.run(CLIENT));
             assertTrue(
                     String.valueOf(refused.getMessage()).startsWith("model.gguf needs 17592 GB in "),
@@ -76,7 +76,7 @@ class WebDownloadTest {
                             directory,
                             directory,
                             0,
-                            new TransferProgress(Environment.ofProcess(), true))
+                            new ProgressDisplay(Environment.ofProcess(), true))
                     .run(CLIENT, _ -> {});
             assertNull(upgrade.get());
         } finally {
@@ -117,7 +117,7 @@ class WebDownloadTest {
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
             Path place = directory.resolve("model.gguf");
-            var progress = new TransferProgress(Environment.ofProcess(), true);
+            var progress = new ProgressDisplay(Environment.ofProcess(), true);
             assertThrows(
                     IOException.class,
                     () -> new WebDownload(Environment.ofProcess(), address, directory, directory, 0, progress)
@@ -151,7 +151,7 @@ class WebDownloadTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
-            var progress = new TransferProgress(Environment.ofProcess(), true);
+            var progress = new ProgressDisplay(Environment.ofProcess(), true);
             var taken = assertThrows(
                     IOException.class,
                     () -> new WebDownload(Environment.ofProcess(), address, directory, directory, 0, progress)

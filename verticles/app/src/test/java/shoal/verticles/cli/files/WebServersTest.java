@@ -33,7 +33,7 @@ import shoal.codec.metainfo.Bencode;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.cli.Main;
 import shoal.verticles.cli.common.ExitCodes;
-import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.LocalHub;
@@ -225,7 +225,7 @@ class WebServersTest {
                         directory,
                         directory.resolve(".shoal"),
                         0,
-                        new TransferProgress(Environment.ofProcess(), false))
+                        new ProgressDisplay(Environment.ofProcess(), false))
                 .run(new WebClient(environment, new HubToken(environment)), _ -> {});
         assertArrayEquals(bytes, Files.readAllBytes(done.path()));
         assertEquals(TorrentCommand.hash(Environment.ofProcess(), done.path()), done.metainfo());

@@ -2,28 +2,25 @@ package shoal.verticles.cli.common;
 
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.environment.Lifetime;
+import shoal.verticles.progress.Progress;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Shows a transfer's progress: as one JSON line a second on standard output, or on a terminal as a bar of 80 columns on
- * standard error. It is safe for several threads.
+ * All that a command shows while its user waits. A {@link Progress} is a bar on standard error, or one line of JSON a second on standard output.
+ * A wait is a line with its seconds, which goes again. Bars and waits need a terminal. Any thread may call it.
  */
-public final class TransferProgress {
-    /** A line of this length does not wrap on a terminal of 80 columns. */
-    static final int COLUMNS = 79;
+public final class ProgressDisplay implements AutoCloseable {
 
-    private static final int NAME_COLUMNS = 24;
-    private static final int CELLS = 16;
-    private static final int MAX_DAYS = 999;
     /** This turns wrapping off (DECAWM of the VT100), because wrapped lines cannot be redrawn. */
     private static final String CUT = "\u001b[?7l";
 
+    private static final String CLEAR = "\r\u001b[K";
     private static final String WRAP = "\u001b[?7h";
     private static final long JSON_NANOS = 1_000_000_000L;
     private static final long BAR_NANOS = 100_000_000L;
@@ -42,20 +39,24 @@ public final class TransferProgress {
 
     private boolean heartbeats;
     private boolean drawn;
+    private final Lifetime.Hook atExit;
+    private String awaited = "";
+    private @Nullable TerminalSize size;
     private boolean ended;
 
     private record Sample(long nanos, long done) {}
 
-    public TransferProgress(Environment environment, boolean json) {
+    public ProgressDisplay(Environment environment) {
+        this(environment, false);
+    }
+
+    public ProgressDisplay(Environment environment, boolean json) {
         this.environment = environment;
         drawing = environment.isInteractive();
         cuts = environment.variables().get(Variable.TERM.name()) != null;
         this.json = json;
-        if (drawing && !json) {
-            environment
-                    .lifetime()
-                    .atExit("progress", this::end); // After Ctrl-C, the shell's prompt must start on a new line.
-        }
+        // After Ctrl-C, the shell's prompt must start on a new line.
+        atExit = drawing && !json ? environment.lifetime().atExit("progress", this::end) : () -> true;
     }
 
     public double seconds() {
@@ -81,14 +82,18 @@ public final class TransferProgress {
         }
     }
 
-    /**
-     * @param size -1 while it is unknown
-     * @param bytes by source, for JSON; may be empty
-     */
-    public synchronized void tell(String file, long done, long size, Map<String, Long> bytes) {
+    public void tell(Progress progress) {
+        tell(progress, Map.of());
+    }
+
+    /** @param bytes by source, for JSON; may be empty */
+    public synchronized void tell(Progress progress, Map<String, Long> bytes) {
         if (ended) {
             return;
         }
+        String file = progress.what();
+        long done = progress.done();
+        long total = progress.total();
         long now = System.nanoTime();
         if (!file.equals(name)) {
             endLine();
@@ -96,24 +101,21 @@ public final class TransferProgress {
             samples.clear();
             toldNanos = Long.MIN_VALUE;
         }
-        boolean unfinished = size < 0 || done < size;
-        again = unfinished ? () -> tell(file, done, size, bytes) : null;
-        if (again != null && !heartbeats) {
-            heartbeats = true;
-            Thread.ofPlatform().daemon().name("progress").start(this::heartbeat);
-        }
+        boolean unfinished = !progress.isDone();
+        again = unfinished ? () -> tell(progress, bytes) : null;
+        keepTicking();
         boolean early = toldNanos != Long.MIN_VALUE && now - toldNanos < (json ? JSON_NANOS : BAR_NANOS);
         if (early && unfinished) {
             return;
         }
         toldNanos = now;
         double rate = rate(now, done);
-        Long left = rate < 1 || size < 0 ? null : Long.valueOf(Math.round((size - done) / rate));
+        Long left = rate < 1 || total < 0 ? null : Long.valueOf(Math.round((total - done) / rate));
         if (json) {
             var line = new LinkedHashMap<String, Object>();
             line.put("name", file);
             line.put("verified", done);
-            line.put("size", size < 0 ? null : size);
+            line.put("size", total < 0 ? null : total);
             line.put("bytes_per_second", Math.round(rate));
             line.put("seconds_left", left);
             if (!bytes.isEmpty()) {
@@ -121,9 +123,58 @@ public final class TransferProgress {
             }
             environment.println(JsonMapper.shared().writeValueAsString(line));
         } else if (drawing) {
-            String bar = bar(ErrorLine.printable(file), done, size, rate, left);
-            Terminal.control(environment.err(), cuts ? "\r" + CUT + bar + WRAP : "\r" + bar);
-            drawn = true;
+            drawBar(BarText.of(ErrorLine.printable(file), done, total, rate, left));
+        }
+    }
+
+    private void drawBar(String bar) {
+        Terminal.control(environment.err(), cuts ? "\r" + CUT + bar + WRAP : "\r" + bar);
+        drawn = true;
+    }
+
+    /** Shows what is awaited. @param what is cut to one line, and made printable; empty to show nothing any more */
+    public synchronized void show(String what) {
+        String printable = ErrorLine.printable(what);
+        if (TerminalSize.isTerminal(environment) && !printable.equals(awaited)) {
+            awaited = printable;
+            drawWait();
+            keepTicking();
+        }
+    }
+
+    /** Prints lines that fit the terminal, above what is awaited. */
+    public synchronized void println(String text) {
+        if (!awaited.isEmpty()) {
+            Terminal.control(environment.out(), CLEAR);
+        }
+        environment.println(size().wrap(text));
+        if (!awaited.isEmpty()) {
+            drawWait();
+        }
+    }
+
+    /** The cursor stays at the line's beginning, so that a warning of the log takes its place. */
+    private void drawWait() {
+        String seconds = "  " + (System.nanoTime() - startNanos) / 1_000_000_000 + " s";
+        int room = Math.max(1, size().columns() - seconds.length() - 2);
+        String line = awaited.isEmpty()
+                ? ""
+                : (awaited.length() > room ? awaited.substring(0, room) + "…" : awaited) + seconds;
+        Terminal.control(environment.out(), CLEAR + line + "\r");
+    }
+
+    /** Measuring starts a process, which a bar does not need. */
+    private TerminalSize size() {
+        if (size == null) {
+            size = TerminalSize.now(environment);
+        }
+        return size;
+    }
+
+    private void keepTicking() {
+        if (!heartbeats && (again != null || !awaited.isEmpty())) {
+            heartbeats = true;
+            Thread.ofPlatform().daemon().name("progress").start(this::heartbeat);
         }
     }
 
@@ -132,11 +183,15 @@ public final class TransferProgress {
         try {
             while (true) {
                 TimeUnit.NANOSECONDS.timedWait(this, JSON_NANOS);
-                if (again == null) {
+                if (again == null && awaited.isEmpty()) {
                     heartbeats = false;
                     return;
                 }
-                again.run();
+                if (again != null) {
+                    again.run();
+                } else {
+                    drawWait();
+                }
             }
         } catch (InterruptedException ending) {
             Thread.currentThread().interrupt();
@@ -153,47 +208,6 @@ public final class TransferProgress {
         return Math.max(0, done - first.done) / Math.max((now - first.nanos) / 1e9, 1e-3);
     }
 
-    /** One line of {@link #COLUMNS}: name, share, rate, time left where that is known, and last the bar, which a narrow terminal cuts. */
-    static String bar(String file, long done, long size, double rate, @Nullable Long left) {
-        if (size < 0) {
-            return fitted(
-                    String.format(Locale.ROOT, "%s %,.1f MB %,8.1f MB/s", shortened(file), done / 1e6, rate / 1e6));
-        }
-        int cells = size == 0 ? CELLS : (int) (CELLS * (double) done / size);
-        String line = String.format(
-                Locale.ROOT,
-                "%s %3d %% %s %-13s [%s%s]",
-                shortened(file),
-                size == 0 ? 100 : (int) (100.0 * done / size),
-                String.format(
-                        Locale.ROOT, rate < 1e11 ? "%,8.1f MB/s" : "%,.0f GB/s", rate / (rate < 1e11 ? 1e6 : 1e9)),
-                left == null ? "" : time(left),
-                "#".repeat(cells),
-                "-".repeat(CELLS - cells));
-        return fitted(line);
-    }
-
-    private static String fitted(String line) {
-        return line.length() > COLUMNS ? line.substring(0, COLUMNS) : line + " ".repeat(COLUMNS - line.length());
-    }
-
-    /** The ends of long names tell them apart: {@code qwen3-235b-…f-00005.gguf}. */
-    private static String shortened(String file) {
-        int tail = NAME_COLUMNS / 2;
-        return file.length() <= NAME_COLUMNS
-                ? file
-                : file.substring(0, NAME_COLUMNS - tail - 1) + "…" + file.substring(file.length() - tail);
-    }
-
-    private static String time(long seconds) {
-        if (seconds >= 100 * 3600) {
-            return seconds / 86_400 > MAX_DAYS ? "" : seconds / 86_400 + " days left";
-        }
-        return seconds < 3600
-                ? String.format(Locale.ROOT, "%d:%02d left", seconds / 60, seconds % 60)
-                : String.format(Locale.ROOT, "%d:%02d:%02d left", seconds / 3600, seconds / 60 % 60, seconds % 60);
-    }
-
     /** Stops drawing. */
     private synchronized void end() {
         ended = true;
@@ -208,5 +222,12 @@ public final class TransferProgress {
             environment.err().println();
             drawn = false;
         }
+    }
+
+    @Override
+    public void close() {
+        show("");
+        end();
+        atExit.cancel();
     }
 }

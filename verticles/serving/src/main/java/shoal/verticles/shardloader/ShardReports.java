@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.command.Command;
 import shoal.verticles.bus.Local;
 
-/** How far one fetch is and how long it will take, told about once a second. For one thread. */
-final class ProgressMeter {
+/** Makes the SHARD_PROGRESS envelopes of one fetch, about one a second. For one thread. */
+final class ShardReports {
     private static final long LEAST_INTERVAL_NANOS = 500_000_000;
 
     /** The rate is that of about so long. On a slow link many seconds pass between two pieces. */
@@ -28,11 +28,11 @@ final class ProgressMeter {
     private boolean whole;
     private boolean moved;
 
-    ProgressMeter() {
+    ShardReports() {
         this(System::nanoTime);
     }
 
-    ProgressMeter(LongSupplier clock) {
+    ShardReports(LongSupplier clock) {
         this.clock = clock;
     }
 

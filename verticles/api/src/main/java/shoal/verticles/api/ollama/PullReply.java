@@ -8,11 +8,11 @@ import java.nio.charset.StandardCharsets;
 import shoal.codec.base.Hash256;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.bus.ModelOrder;
+import shoal.verticles.progress.Progress;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The answer to a pull or a create: one line of JSON for each step, or only the last if the client wants no stream. */
-final class ProgressLines {
+final class PullReply {
     /** A step that stands still is told again this often, since clients and proxies end a stream that is silent for long. */
     private static final long REPEAT_NANOS = 10_000_000_000L;
 
@@ -21,10 +21,10 @@ final class ProgressLines {
     private final Context context;
     private final boolean streams;
 
-    private ModelOrder.Step last = new ModelOrder.Step("", 0, 0);
+    private Progress last = Progress.step("");
     private long toldNanos;
 
-    ProgressLines(RoutingContext request, ObjectNode body) {
+    PullReply(RoutingContext request, ObjectNode body) {
         this.request = request;
         response = request.response();
         context = request.vertx().getOrCreateContext();
@@ -32,7 +32,7 @@ final class ProgressLines {
     }
 
     /** Any thread may call it. Returns whether the client is still there. */
-    boolean tell(ModelOrder.Step step) {
+    boolean tell(Progress step) {
         context.runOnContext(_ -> {
             boolean isDue = !step.equals(last) || System.nanoTime() - toldNanos > REPEAT_NANOS;
             if (streams && isOpen() && isDue && !response.writeQueueFull()) {
@@ -52,7 +52,7 @@ final class ProgressLines {
                 Replies.write(request, 200, Replies.object().put("status", "success"));
             } else if (isOpen()) {
                 if (result.succeeded()) {
-                    advance(new ModelOrder.Step("success", 0, 0));
+                    advance(Progress.step("success"));
                 } else {
                     write(Replies.object().put("error", result.cause().getMessage()));
                 }
@@ -67,10 +67,10 @@ final class ProgressLines {
     }
 
     /** Progress is sampled, so a bar would stop short of its end. It stays where it is for a pause, which has bytes and no total. */
-    private void advance(ModelOrder.Step step) {
-        boolean isPause = step.total() == 0 && step.completed() > 0;
-        if (!isPause && !step.status().equals(last.status()) && last.completed() < last.total()) {
-            write(line(new ModelOrder.Step(last.status(), last.total(), last.total())));
+    private void advance(Progress step) {
+        boolean isPause = step.total() == 0 && step.done() > 0;
+        if (!isPause && !step.what().equals(last.what()) && last.done() < last.total()) {
+            write(line(new Progress(last.what(), last.total(), last.total())));
         }
         last = step;
         toldNanos = System.nanoTime();
@@ -78,8 +78,8 @@ final class ProgressLines {
     }
 
     /** Clients keep one bar for each digest. A conversion has no hash until it ends, so the digest is the step's. */
-    private static ObjectNode line(ModelOrder.Step step) {
-        ObjectNode line = Replies.object().put("status", step.status());
+    private static ObjectNode line(Progress step) {
+        ObjectNode line = Replies.object().put("status", step.what());
         if (step.isNote()) {
             return line.put("note", true);
         }
@@ -88,10 +88,10 @@ final class ProgressLines {
                 : line.put(
                                 "digest",
                                 "sha256:"
-                                        + Hash256.sha256(step.status().getBytes(StandardCharsets.UTF_8))
+                                        + Hash256.sha256(step.what().getBytes(StandardCharsets.UTF_8))
                                                 .toHex())
                         .put("total", step.total())
-                        .put("completed", step.completed());
+                        .put("completed", step.done());
     }
 
     private void write(ObjectNode line) {

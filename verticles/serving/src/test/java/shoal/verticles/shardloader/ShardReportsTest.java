@@ -15,25 +15,25 @@ import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.verticles.bus.Local;
 
-class ProgressMeterTest {
+class ShardReportsTest {
     private static final int SHARD = 3;
 
-    private final ProgressMeter meter = new ProgressMeter();
+    private final ShardReports reports = new ShardReports();
 
     /** The first layers can be ready before anybody has told how much there is behind the header. */
     @Test
     void theHeadersEndIsNotTakenForTheEnd() {
-        assertTrue(meter.heard(news(0, 256)));
-        assertNotNull(meter.tell(SHARD, null));
-        assertFalse(meter.heard(news(256, 256)));
-        assertNull(meter.tell(SHARD, 2));
-        assertTrue(meter.heard(news(300, 4_000)), "it is owed");
-        Command.ShardProgress told = meter.tell(SHARD, 2);
+        assertTrue(reports.heard(news(0, 256)));
+        assertNotNull(reports.tell(SHARD, null));
+        assertFalse(reports.heard(news(256, 256)));
+        assertNull(reports.tell(SHARD, 2));
+        assertTrue(reports.heard(news(300, 4_000)), "it is owed");
+        Command.ShardProgress told = reports.tell(SHARD, 2);
         assertNotNull(told);
         assertEquals(4_000, told.size());
-        assertFalse(meter.heard(news(4_000, 4_000)));
-        meter.whole();
-        told = meter.tell(SHARD, 5);
+        assertFalse(reports.heard(news(4_000, 4_000)));
+        reports.whole();
+        told = reports.tell(SHARD, 5);
         assertNotNull(told);
         assertEquals(4_000, told.verifiedBytes());
     }
@@ -41,7 +41,7 @@ class ProgressMeterTest {
     @Test
     void theTimeLeftWaitsForAMeasuredRate() {
         var nanos = new AtomicLong();
-        var timed = new ProgressMeter(nanos::get);
+        var timed = new ShardReports(nanos::get);
         var left = new ArrayList<Integer>();
         for (long millis : new long[] {0, 100, 1_000, 2_000}) {
             nanos.set(millis * 1_000_000);
@@ -54,7 +54,7 @@ class ProgressMeterTest {
     @Test
     void theTimeLeftHoldsBetweenPiecesThatComeSeldom() {
         var nanos = new AtomicLong();
-        var timed = new ProgressMeter(nanos::get);
+        var timed = new ShardReports(nanos::get);
         for (int second = 0; second < 200; second++) {
             nanos.set(second * 1_000_000_000L);
             timed.heard(news(second / 10 * 10_000, 600_000));
