@@ -14,8 +14,10 @@ compute_tests='^shoal/(codec|bridge|bench)/'
 allocation_tests='/StageAllocationTest$'
 # The other unit tests often wait for a peer, so they get two lanes. These modules have about half of their time.
 network_modules='/(peers|files|torrents)/src/'
+# Whole machines mostly wait for each other's timeouts, so their stories get a lane of their own.
+stories='StoryTest$'
 # These download nothing, so they can run beside the other end-to-end tests, in a network of their own.
-offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SetUpOnceIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|OneShoalIT|StartIT|KilledTransferIT|EarlierVersionIT|EarlierMachinesIT)$'
+offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SurroundingsIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|StartIT|KilledTransferIT|EarlierVersionIT|EarlierMachinesIT)$'
 # At its usual thresholds C2 takes a third of the compute lane's time. The vector code keeps those, since it must be tested as C2 compiles it.
 late_c2='-XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=12000 -XX:Tier4CompileThreshold=300000 -XX:Tier4BackEdgeThreshold=800000'
 late_c2+=" -Xms1g -XX:CompileCommand=quiet $(printf -- '-XX:CompileCommand=CompileThresholdScaling,shoal.bridge.%s.*::*,0.05 ' kernel.vector hash)"
@@ -88,7 +90,7 @@ run_classes() {
   all=$(class_names <<<"$1" | tee "$logs/classes.txt")
   units=$(grep 'Test$' <<<"$all")
   network=$(grep -E "$network_modules" <<<"$1" | class_names)
-  swarms=$(grep -vE "$network_modules|IT.java" <<<"$1" | class_names | grep -vE "$compute_tests|$allocation_tests")
+  swarms=$(grep -vE "$network_modules|IT.java" <<<"$1" | class_names | grep -vE "$compute_tests|$allocation_tests|$stories")
   shift
   whole=$(grep 'IT$' <<<"$all")
   if unshare --net ip link set lo up 2>/dev/null; then
@@ -98,10 +100,11 @@ run_classes() {
   [ -z "$whole$offline" ] || forks=1 # A second JVM compiles the same code again, which pays only on an idle core.
   test_lane network 0 "$network" "$@" -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
   test_lane swarms 0 "$swarms" "$@" -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
+  # Under nice, Shoal does not give way to the other tests.
+  test_lane stories 1 "$(grep -E "$stories" <<<"$units")" "$@" -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
   test_lane compute 19 "$(grep -E "$compute_tests" <<<"$units")" "$@" -Dshoal.test.forks=$forks -Dshoal.test.jit="$late_c2" surefire:test
   test_lane allocation 19 "$(grep -E "$allocation_tests" <<<"$units")" "$@" surefire:test
   set -- "$@" failsafe:integration-test failsafe:verify
-  # Under nice, Shoal does not give way to the other tests.
   test_lane end-to-end 1 "$whole" "$@"
   export SHOAL_TEST_JDK=$JAVA_HOME
   test_lane offline 1 "$offline" "$@" "-Djvm=$home/.ci/offline/bin/java"

@@ -71,9 +71,23 @@
                   <include>org.openjdk.jmh:jmh-core</include>
                   <include>net.sf.jopt-simple:jopt-simple</include>
                   <include>org.apache.commons:commons-math3</include>
+                  <include>io.github.shoal-llm:shoal-peers</include>
+                  <include>io.github.shoal-llm:shoal-app</include>
                 </includes>
               </artifactSet>
               <filters>
+                <filter>
+                  <artifact>io.github.shoal-llm:shoal-peers</artifact>
+                  <includes>
+                    <include>shoal/verticles/lab/**</include>
+                  </includes>
+                </filter>
+                <filter>
+                  <artifact>io.github.shoal-llm:shoal-app</artifact>
+                  <includes>
+                    <include>shoal/verticles/testbed/**</include>
+                  </includes>
+                </filter>
                 <filter>
                   <artifact>*:*</artifact>
                   <excludes>

@@ -209,6 +209,9 @@
                     <exclude>META-INF/*.DSA</exclude>
                     <exclude>META-INF/*.RSA</exclude>
                     <exclude>**/module-info.class</exclude>
+                    <!-- These are for tests, and in bench.jar. -->
+                    <exclude>shoal/verticles/lab/**</exclude>
+                    <exclude>shoal/verticles/testbed/**</exclude>
                   </excludes>
                 </filter>
               </filters>

@@ -475,7 +475,7 @@ class HouseTest {
                 "codec.gguf",
                 "codec.metainfo");
         may("verticles.lan", "codec.base", "codec.wire", "bridge.library");
-        may("verticles.path", "codec.base");
+        may("verticles.lab", "codec.base");
         may("verticles.peer", "verticles.identity", "codec.base", "codec.wire");
         for (String user :
                 List.of("verticles.quic", "verticles.launcher", "verticles.client", "verticles.cli", "bench.race")) {
@@ -814,7 +814,7 @@ class HouseTest {
         may("bench.experts", "bridge.expert", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.experts", "codec.expert", "codec.gguf", "codec.wire", "verticles.cli", "verticles.inferencestage");
         may("bench.experts", "bench.race", "bench.serving", "bench.report", "bridge.make");
-        may("bench.experts", "codec.command", "codec.holders", "verticles.experts", "verticles.path");
+        may("bench.experts", "codec.command", "codec.holders", "verticles.experts", "verticles.lab");
         may("bench.nat", "bench.report", "verticles.cli", "verticles.identity", "verticles.peer", "verticles.quic");
         may("bench.nat", "codec.base", "codec.wire");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
@@ -823,7 +823,7 @@ class HouseTest {
         may("bench.scale", "bench.report", "codec.base", "codec.dht.world", "codec.swarm.world", "codec.wire");
         may("bench.scale", "verticles.bus", "verticles.dht", "verticles.identity", "verticles.quic");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
-        may("bench.serving", "verticles.cli.files", "verticles.path", "codec.base", "codec.gguf");
+        may("bench.serving", "verticles.cli.files", "verticles.lab", "codec.base", "codec.gguf");
         may("bench.race", "verticles.cli.files");
         may("bench.race", "bridge.kernel.ffm", "bridge.kernel.host", "bridge.kernel.scalar", "bridge.library");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");
@@ -851,6 +851,28 @@ class HouseTest {
                 "codec.gguf");
         may("bench.race", "bridge.hash", "codec.wire", "verticles.bus", "verticles.config", "verticles.identity");
         may("bench.race", "verticles.hub", "verticles.piecefetcher", "verticles.quic", "verticles.store");
+
+        may("verticles.progress");
+        for (String user : List.of(
+                "bus", "store", "hub", "models", "api.ollama", "cli.common", "cli.files", "cli.machine", "cli.model")) {
+            may("verticles." + user, "verticles.progress");
+        }
+        may(
+                "verticles.testbed",
+                "bridge.cpu",
+                "verticles.cli",
+                "verticles.cli.common",
+                "verticles.cli.files",
+                "verticles.config",
+                "verticles.identity",
+                "verticles.lab",
+                "verticles.machine",
+                "verticles.service");
+        may("bench.serving", "verticles.testbed");
+        may("bench.report", "verticles.cli");
+        may("verticles.launcher", "codec.command");
+        may("verticles.machine", "verticles.api", "verticles.api.entrance", "verticles.dht");
+        may("bench.nat", "verticles.lab", "verticles.testbed");
 
         may("verticles.environment", "bridge.cpu", "bridge.library", "verticles.config", "verticles.identity");
         for (String user : List.copyOf(ARROWS.keySet())) {
@@ -893,12 +915,15 @@ class HouseTest {
                         "Netty",
                         under("io.netty").and(under("io.netty.buffer").negate()),
                         "verticles.lan",
+                        "verticles.environment",
+                        "verticles.testbed",
                         "verticles.quic",
                         "verticles.torrent.tcp"),
                 alone(
                         "Netty's buffers",
                         under("io.netty.buffer"),
                         "verticles.lan",
+                        "verticles.testbed",
                         "verticles.quic",
                         "verticles.peer",
                         "verticles.torrent.tcp"),
@@ -1169,7 +1194,7 @@ class HouseTest {
                 "shoal\\..*\\.QuicEndpoint\\$Settings\\.<init>\\((?!.*LocalSecret).*"));
         Pattern exempt = Pattern.compile(String.join(
                 "|",
-                "(bench|verticles\\.environment)\\..*",
+                "(bench|verticles\\.(environment|testbed))\\..*",
                 "verticles\\.(cli\\.(Main|Relaunch|WindowsChild)|pdf\\.PdfMain)",
                 "bridge\\.(library|gpu|kernel\\.(cuda|opencl))\\..*|bridge\\.kernel\\.device\\.KernelCache",
                 // These have the defaults for tests and benches that make no environment.

@@ -8,7 +8,8 @@ import java.util.stream.IntStream;
 import shoal.bench.report.Report;
 import shoal.bridge.expert.DiskExperts;
 import shoal.codec.expert.ExpertId;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 
 /** What one layer of one token costs when all its experts are missing: from the own disk, moved from a holder, or computed there. */
 final class DistancePart implements Part {
@@ -60,7 +61,7 @@ final class DistancePart implements Part {
             double[] trips = setup.tiny() ? new double[] {0, 2} : ROUND_TRIP_MILLIS;
             var overheads = new long[trips.length];
             for (int i = 0; i < trips.length; i++) {
-                var conditions = new UdpPath.Conditions(0, Math.round(trips[i] * 1e6 / 2), 0, 0);
+                var conditions = new Conditions(0, Math.round(trips[i] * 1e6 / 2), 0, 0);
                 try (var path = new UdpPath(rig.address(), conditions, 1);
                         HolderRig.Link link = rig.connect(path.entrance())) {
                     double there = millis(rig, 3 * rounds, ids -> computeThere(rig, link, ids, row));

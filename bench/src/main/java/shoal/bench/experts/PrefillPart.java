@@ -47,7 +47,9 @@ final class PrefillPart implements Part {
 
     @Override
     public void measure(Setup setup, Report report) throws Exception {
-        ConsoleLog.setLevel("warn");
+        Environment environment = Environment.ofProcess();
+        ConsoleLog.adopt(environment);
+        ConsoleLog.setLevel(environment, "warn");
         Path model = Files.createDirectories(setup.scratch().resolve("prefill/seeds"))
                 .resolve("reader.gguf");
         if (setup.tiny()) {

@@ -69,7 +69,7 @@ public final class NatCommand extends BenchCommand {
         if (!List.of("paths", "tokens", "forget").containsAll(parts)) {
             throw new IllegalArgumentException("--parts has " + parts + ", allowed are paths, tokens and forget.");
         }
-        Optional<String> whyNot = Lab.whyNot();
+        Optional<String> whyNot = RoutedHomes.whyNot();
         if (whyNot.isPresent()) {
             throw new IllegalStateException(whyNot.get());
         }
@@ -77,7 +77,7 @@ public final class NatCommand extends BenchCommand {
         Path folder = Files.createTempDirectory("shoal-nat");
         var homes = new ArrayList<>(routers);
         homes.addAll(routers);
-        try (var lab = new Lab(homes, delayMillis)) {
+        try (var lab = new RoutedHomes(homes, delayMillis)) {
             lab.startRelay(folder.resolve("relay"));
             var rows = new LinkedHashMap<List<Router>, List<Object>>();
             for (Router from : routers) {

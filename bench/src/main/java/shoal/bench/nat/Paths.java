@@ -1,6 +1,7 @@
 package shoal.bench.nat;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,6 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import shoal.verticles.lab.Run;
 
 /** Connects each dialling home with each accepting one, and has both routers forget their mappings. */
 final class Paths {
@@ -20,9 +22,9 @@ final class Paths {
 
     private static final Duration HEALING = Duration.ofSeconds(3);
 
-    private final Lab lab;
+    private final RoutedHomes lab;
     private final List<Router> routers;
-    private final List<Child> homes = new ArrayList<>();
+    private final List<Run> homes = new ArrayList<>();
 
     /**
      * @param directMillis since the dial; negative if the way stayed relayed
@@ -40,7 +42,7 @@ final class Paths {
             String failure) {}
 
     /** @param lab has each router twice: first for the homes that dial, then for those that accept */
-    Paths(Lab lab, List<Router> routers) {
+    Paths(RoutedHomes lab, List<Router> routers) {
         this.lab = lab;
         this.routers = routers;
     }
@@ -49,8 +51,8 @@ final class Paths {
     List<Outcome> measure() throws IOException, InterruptedException, ExecutionException {
         int count = routers.size();
         for (int home = 0; home < 2 * count; home++) {
-            homes.add(lab.inHome(home, "the peer", Lab.java(HomePeer.class)));
-            ask(home, "register " + Lab.RELAY + ":51820");
+            homes.add(lab.inHome(home, "the peer", RoutedHomes.java(HomePeer.class)));
+            ask(home, "register " + RoutedHomes.RELAY + ":51820");
         }
         var outcomes = new ArrayList<Outcome>();
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -66,7 +68,7 @@ final class Paths {
                 }
             }
         } finally {
-            homes.forEach(Child::close);
+            homes.forEach(Run::close);
         }
         return outcomes;
     }
@@ -76,7 +78,7 @@ final class Paths {
         Router a = routers.get(from);
         Router b = routers.get(other);
         try {
-            long connected = Long.parseLong(ask(from, "dial " + ask(to, "register " + Lab.RELAY + ":51820")));
+            long connected = Long.parseLong(ask(from, "dial " + ask(to, "register " + RoutedHomes.RELAY + ":51820")));
             Duration patience = a.allowsDirectPathTo(b) ? SECOND_PUNCH : PUNCH;
             String[] way = ask(from, "direct " + patience.toMillis()).split(" ", 2);
             String[] bytes = ask(from, "fetch").split(" ", 2);
@@ -92,7 +94,7 @@ final class Paths {
                     relayed / (relayed + Double.parseDouble(bytes[0])),
                     silences,
                     "");
-        } catch (IOException failure) {
+        } catch (IOException | UncheckedIOException failure) {
             return new Outcome(a, b, -1, -1, "none", 0, List.of(), String.valueOf(failure.getMessage()));
         } finally {
             ask(from, "close");
@@ -106,7 +108,7 @@ final class Paths {
     }
 
     private String ask(int home, String line) throws IOException, InterruptedException {
-        String answer = homes.get(home).tell(line).await("^= (.*)", Lab.START).group(1);
+        String answer = homes.get(home).tell(line).awaitMatch("^= (.*)").group(1);
         if (answer.startsWith("failed ")) {
             throw new IOException("home " + home + ", " + line.split(" ", 2)[0] + " " + answer);
         }

@@ -2,6 +2,7 @@ package shoal.bench.nat;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import shoal.verticles.cli.Main;
+import shoal.verticles.lab.Run;
 
 /** Runs {@code shoal up} in one home and {@code shoal join} in another, with the bundled model, and asks at the joiner's API. */
 final class Tokens {
@@ -22,7 +24,7 @@ final class Tokens {
 
     private static final Duration BETWEEN_FORGETTINGS = Duration.ofSeconds(3);
 
-    private final Lab lab;
+    private final RoutedHomes lab;
     private final Path folder;
     private final Path model;
     private int stores;
@@ -35,7 +37,7 @@ final class Tokens {
 
     private record Answer(long longestGapMillis, String text) {}
 
-    Tokens(Lab lab, Path folder) throws IOException {
+    Tokens(RoutedHomes lab, Path folder) throws IOException {
         this.lab = lab;
         this.folder = folder;
         model = folder.resolve(MODEL);
@@ -47,18 +49,18 @@ final class Tokens {
     /** The joiners come one after the other. The time runs from the start of a joiner's process to its first token. */
     List<First> first(int owner, List<Integer> joiners) throws IOException, InterruptedException {
         var firsts = new ArrayList<First>();
-        try (Child up = up(owner)) {
-            String code = up.await(CODE, Lab.START).group(1);
+        try (Run up = up(owner)) {
+            String code = up.awaitMatch(CODE).group(1);
             String expected = answer(ask(owner, SHORT_ANSWER)).text();
             for (int joiner : joiners) {
                 long begun = System.nanoTime();
-                try (Child join = join(joiner, code)) {
-                    join.await("^joined ", Lab.START);
-                    Child asking = ask(joiner, SHORT_ANSWER);
+                try (Run join = join(joiner, code)) {
+                    join.awaitMatch("^joined ");
+                    Run asking = ask(joiner, SHORT_ANSWER);
                     double seconds = (System.nanoTime() - begun) / 1e9;
                     String text = answer(asking).text();
                     firsts.add(new First(seconds, text.equals(expected) ? "" : text + " is not " + expected));
-                } catch (IOException failure) {
+                } catch (IOException | UncheckedIOException failure) {
                     firsts.add(new First(0, String.valueOf(failure.getMessage())));
                 }
             }
@@ -68,11 +70,11 @@ final class Tokens {
 
     /** Both routers forget their mappings during an answer, one after the other. */
     Forgotten forgetting(int owner, int joiner) throws IOException, InterruptedException {
-        try (Child up = up(owner, "--set", "coordinator.nodes=2");
-                Child join = join(joiner, up.await(CODE, Lab.START).group(1))) {
-            join.await("are ready here", Lab.START);
+        try (Run up = up(owner, "--set", "coordinator.nodes=2");
+                Run join = join(joiner, up.awaitMatch(CODE).group(1))) {
+            join.awaitMatch("are ready here");
             Answer calm = answer(ask(owner, LONG_ANSWER));
-            Child asking = ask(owner, LONG_ANSWER);
+            Run asking = ask(owner, LONG_ANSWER);
             lab.forget(joiner);
             Thread.sleep(BETWEEN_FORGETTINGS);
             lab.forget(owner);
@@ -84,33 +86,35 @@ final class Tokens {
         }
     }
 
-    private Child up(int home, String... more) throws IOException {
-        var command = new ArrayList<>(Lab.java(Main.class, "up", model.toString(), "--relay", Lab.RELAY));
+    private Run up(int home, String... more) throws IOException {
+        var command =
+                new ArrayList<>(RoutedHomes.java(Main.class, "up", model.toString(), "--relay", RoutedHomes.RELAY));
         command.addAll(List.of(
                 "--no-port-mapping", "--set", "coordinator.warmUpSeconds=0", "--set=coordinator.drafting=false"));
         command.addAll(List.of(more));
         return start(home, "up", command);
     }
 
-    private Child join(int home, String code) throws IOException {
-        return start(home, "join", new ArrayList<>(Lab.java(Main.class, "join", code, "--no-standby")));
+    private Run join(int home, String code) throws IOException {
+        return start(home, "join", new ArrayList<>(RoutedHomes.java(Main.class, "join", code, "--no-standby")));
     }
 
-    private Child start(int home, String what, List<String> command) throws IOException {
+    private Run start(int home, String what, List<String> command) throws IOException {
         command.addAll(List.of("--port", "8080", "--name", what + stores));
         command.addAll(List.of("--store", folder.resolve("store" + stores++).toString()));
         return lab.inHome(home, what, command);
     }
 
     /** Returns at the first token. */
-    private Child ask(int home, int tokens) throws IOException, InterruptedException {
-        Child asking = lab.inHome(home, "the client", List.of("python3", "-c", Lab.script("ask.py"), "" + tokens));
-        asking.await("^first$", Lab.START);
+    private Run ask(int home, int tokens) throws IOException, InterruptedException {
+        Run asking =
+                lab.inHome(home, "the client", List.of("python3", "-c", RoutedHomes.script("ask.py"), "" + tokens));
+        asking.awaitMatch("^first$");
         return asking;
     }
 
-    private static Answer answer(Child asking) throws IOException, InterruptedException {
-        Matcher last = asking.await("^= (\\d+) (\".+\")$", Lab.START);
+    private static Answer answer(Run asking) throws IOException, InterruptedException {
+        Matcher last = asking.awaitMatch("^= (\\d+) (\".+\")$");
         return new Answer(Long.parseLong(last.group(1)), last.group(2));
     }
 }

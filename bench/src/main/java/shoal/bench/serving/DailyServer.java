@@ -25,6 +25,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.bench.report.FatJar;
 import shoal.bench.report.ProcessMemory;
+import shoal.verticles.lab.Run;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -40,7 +41,7 @@ final class DailyServer implements AutoCloseable {
 
     private final Launch launch;
     private final long begunNanos = System.nanoTime();
-    private final Process process;
+    private final Run run;
 
     /** @param model the name that requests give */
     record Launch(String name, ProcessBuilder command, int port, String model) {}
@@ -71,12 +72,14 @@ final class DailyServer implements AutoCloseable {
     }
 
     DailyServer(Launch launch) throws IOException {
-        this(launch, launch.command().start());
+        this.launch = launch;
+        run = new Run(launch.name(), launch.command().start(), Path.of(""), PATIENCE);
     }
 
-    DailyServer(Launch launch, Process running) {
-        this.launch = launch;
-        process = running;
+    /** A server that runs already. */
+    DailyServer(Run running, int port) {
+        launch = new Launch(running.name, new ProcessBuilder(), port, "default");
+        run = running;
     }
 
     /** @param words {@code up} or {@code join}, with their arguments */
@@ -142,17 +145,22 @@ final class DailyServer implements AutoCloseable {
         }
     }
 
-    private Path log() {
-        return launch.command().redirectOutput().file().toPath();
+    /** All that the server has printed. */
+    private String log() throws IOException {
+        return launch.command().redirectOutput().file() instanceof File file ? read(file.toPath()) : run.output();
     }
 
     /** The code that {@code up} has printed. */
     String invitation() throws IOException {
-        return Files.readString(log()).replaceFirst("(?s).*shoal join (sh1-\\S+).*", "$1");
+        return log().replaceFirst("(?s).*shoal join (sh1-\\S+).*", "$1");
     }
 
-    static String lastLine(Path log) throws IOException {
-        return Files.readString(log, StandardCharsets.ISO_8859_1).strip().replaceFirst("(?s).*\\n", "");
+    static String read(Path log) throws IOException {
+        return new String(Files.readAllBytes(log), StandardCharsets.UTF_8);
+    }
+
+    static String lastLine(String log) {
+        return log.strip().lines().reduce((_, later) -> later).orElse("it logged nothing");
     }
 
     private interface Attempt<T> {
@@ -165,7 +173,7 @@ final class DailyServer implements AutoCloseable {
             try {
                 return attempt.make();
             } catch (IOException notYet) {
-                if (process.waitFor(POLL) || System.nanoTime() - sinceNanos > PATIENCE.toNanos()) {
+                if (run.process.waitFor(POLL) || System.nanoTime() - sinceNanos > PATIENCE.toNanos()) {
                     throw new IOException(launch.name() + " does not answer: " + lastLine(log()), notYet);
                 }
             }
@@ -303,7 +311,7 @@ final class DailyServer implements AutoCloseable {
 
     /** Ollama computes in a child. */
     private List<ProcessHandle> family() {
-        return Stream.concat(Stream.of(process.toHandle()), process.descendants())
+        return Stream.concat(Stream.of(run.process.toHandle()), run.process.descendants())
                 .toList();
     }
 
@@ -345,8 +353,11 @@ final class DailyServer implements AutoCloseable {
     @Override
     public void close() {
         List<ProcessHandle> all = family();
-        process.destroy();
-        process.onExit().completeOnTimeout(process, 30, TimeUnit.SECONDS).join();
+        run.process.destroy();
+        run.process
+                .onExit()
+                .completeOnTimeout(run.process, 30, TimeUnit.SECONDS)
+                .join();
         all.forEach(ProcessHandle::destroyForcibly);
     }
 }

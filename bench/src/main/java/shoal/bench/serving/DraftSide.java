@@ -26,7 +26,7 @@ final class DraftSide implements AutoCloseable {
     private final Path folder;
     private final List<DailyServer> machines = new ArrayList<>();
     private final Homes homes = new Homes(ROUND_TRIP_MILLIS);
-    private @Nullable Swarm roles;
+    private @Nullable ServingRoles roles;
 
     DraftSide(String name, Layout layout, ServingCommand.Settings settings, Path scratch) throws IOException {
         this.name = name;
@@ -64,7 +64,8 @@ final class DraftSide implements AutoCloseable {
         }
         DailyServer owner = start(folder, up);
         if (DailyServer.command(folder, pull.toArray(String[]::new)).start().waitFor() != 0) {
-            throw new IOException("shoal pull failed: " + DailyServer.lastLine(folder.resolve("log")));
+            throw new IOException(
+                    "shoal pull failed: " + DailyServer.lastLine(DailyServer.read(folder.resolve("log"))));
         }
         if (layout != Layout.ONE_MACHINE) {
             start(folder.resolve("member"), List.of("join", owner.invitation(), "--no-standby"));
@@ -73,9 +74,9 @@ final class DraftSide implements AutoCloseable {
 
     /** Machines of {@code up} and {@code join} on one loopback find a way around the delay. */
     private void startRoles(@Nullable Path sibling) throws IOException, InterruptedException {
-        roles = new Swarm(
+        roles = new ServingRoles(
                 settings.loggedAs(String.valueOf(folder.getFileName())),
-                Swarm.Shape.of(2),
+                ServingRoles.Shape.of(2),
                 homes,
                 List.of(
                         "compute.threads=" + settings.threads(),

@@ -1,6 +1,7 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -89,7 +90,7 @@ final class Drafts {
                 sides.add(new DraftSide(name, layout, settings, scratch));
                 try {
                     start(sides.getLast(), sibling, scratch);
-                } catch (IOException failure) {
+                } catch (IOException | UncheckedIOException failure) {
                     lose("the start for " + String.join(", ", kinds), sides.getLast(), failure);
                     sides.removeLast().close();
                 }
@@ -319,7 +320,7 @@ final class Drafts {
         progress.accept(report.ratio(ratio).line(ratio, what.length()));
     }
 
-    private void lose(String where, DraftSide side, IOException failure) {
+    private void lose(String where, DraftSide side, Exception failure) {
         String sentence = side.name + " failed in " + where + ": " + failure.getMessage();
         if (side.is("ollama")) {
             note(sentence); // No aim depends on it, and it refuses tools where a template has none.

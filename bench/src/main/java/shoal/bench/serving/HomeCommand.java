@@ -1,6 +1,7 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,6 +16,8 @@ import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.lab.Switch;
+import shoal.verticles.testbed.Testbed;
 
 /** {@code ./shoal bench home}: a model that no one machine holds, on a home's network. */
 @Command(
@@ -87,7 +90,7 @@ public final class HomeCommand extends BenchCommand {
         if (binaries != null) {
             LlamaRpc.requireIn(binaries);
         }
-        Optional<String> whyNot = HomeNetwork.whyNot();
+        Optional<String> whyNot = Switch.whyNot();
         if (whyNot.isPresent()) {
             throw new IOException(whyNot.get());
         }
@@ -101,15 +104,15 @@ public final class HomeCommand extends BenchCommand {
                 .setting("Mbit/s", megabits);
         var all = new ArrayList<>(List.of("compute.memoryBytes=" + Math.round(1e9 * gigabytes)));
         all.addAll(keys);
-        try (var house = new Household(megabits, all, logs)) {
-            var home = new Home(house, file, megabits, report, HomeCommand::progress);
+        try (var house = HomeEvening.testbed(megabits, all, logs)) {
+            var home = new HomeEvening(house, file, megabits, report, HomeCommand::progress);
             try {
                 home.measure(!noRest, !noKills);
-            } catch (IOException broken) {
+            } catch (IOException | UncheckedIOException broken) {
                 // The figures so far have taken long, and are still worth printing.
                 report.fail("the run ended early: " + broken.getMessage());
             }
-            house.all().forEach(Household.Member::kill);
+            HomeEvening.MACHINES.forEach(name -> house.on(name).crash());
             if (binaries != null) {
                 race(binaries, file, house, report);
             }
@@ -118,17 +121,19 @@ public final class HomeCommand extends BenchCommand {
     }
 
     /** Its client runs on the desk, which has the file, and each machine has a server. */
-    private void race(Path binaries, Path file, Household house, Report report) throws InterruptedException {
+    private void race(Path binaries, Path file, Testbed house, Report report) throws InterruptedException {
         var rival = new LlamaRpc(
                 binaries,
-                new LlamaRpc.Task(file, Home.PROMPT_TOKENS, Home.TOKENS, 1, 1),
+                new LlamaRpc.Task(file, HomeEvening.PROMPT_TOKENS, HomeEvening.TOKENS, 1, 1),
                 report,
                 HomeCommand::progress);
-        List<LlamaRpc.Host> hosts = house.all().stream()
-                .map(member -> new LlamaRpc.Host(member.space.prefix(), member.space.address()))
+        List<LlamaRpc.Host> hosts = HomeEvening.MACHINES.stream()
+                .map(name -> new LlamaRpc.Host(
+                        house.network().namespaces().on(name, List.of()),
+                        house.network().address(name)))
                 .toList();
         try {
-            house.desk.space.call(() -> {
+            house.on("desk").call(() -> {
                 rival.measure(hosts, !noKills);
                 return rival;
             });

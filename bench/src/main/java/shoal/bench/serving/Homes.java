@@ -9,7 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 
 /** Two homes on loopback. Each process is reached through a path of its own, which delays what comes from the other home. */
 final class Homes implements AutoCloseable {
@@ -28,7 +29,7 @@ final class Homes implements AutoCloseable {
             port = free.getLocalPort();
         }
         isFarByPort.put(port, far);
-        var path = new UdpPath(new Endpoint("127.0.0.1", port), UdpPath.Conditions.of(0, oneWayMillis), port);
+        var path = new UdpPath(new Endpoint("127.0.0.1", port), Conditions.of(0, oneWayMillis), port);
         paths.add(path);
         // A process dials from the port that it listens on. Any other sender counts as far.
         path.near(sender -> Boolean.valueOf(far).equals(isFarByPort.get(((InetSocketAddress) sender).getPort())));

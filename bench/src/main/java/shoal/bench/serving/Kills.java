@@ -41,11 +41,11 @@ final class Kills {
      */
     void measure(boolean ready) throws IOException, InterruptedException {
         String kind = ready ? "a spare takes over" : "weights come from peers";
-        var shape = new Swarm.Shape(STAGES, 1 + settings.spares(), ready);
+        var shape = new ServingRoles.Shape(STAGES, 1 + settings.spares(), ready);
         progress.accept("killing: starting " + shape.count() + " nodes; " + kind + " …");
         var random = new Random(settings.seed());
         var gaps = new ArrayList<Double>();
-        try (var swarm = new Swarm(settings, shape);
+        try (var swarm = new ServingRoles(settings, shape);
                 var client = new Client(swarm.api())) {
             List<String> prompts = IntStream.range(0, settings.streams())
                     .mapToObj(i -> "Story number " + i + ". Once upon a time")
@@ -118,7 +118,12 @@ final class Kills {
 
     /** Kills one stage when a third of the tokens is there; returns the longest time until each answer goes on. */
     private double kill(
-            Swarm swarm, Client client, int stage, List<String> prompts, List<Client.Answer> undisturbed, Random random)
+            ServingRoles swarm,
+            Client client,
+            int stage,
+            List<String> prompts,
+            List<Client.Answer> undisturbed,
+            Random random)
             throws IOException, InterruptedException {
         String victim = client.ask("a", 1).nodes().get(stage);
         long third = (long) settings.tokens() * prompts.size() / 3 + random.nextInt(settings.tokens() / 4);

@@ -107,7 +107,7 @@ final class LlamaRpc {
     private Rates bench(List<String> more, @Nullable Process victim) throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of(binaries.resolve("llama-bench").toString(), "-o", "jsonl"));
         command.addAll(List.of("-m", task.model().toString(), "-t", "" + task.threads(), "-r", "" + task.rounds()));
-        command.addAll(List.of("-p", "0", "-n", "" + Home.FIRST_TOKENS));
+        command.addAll(List.of("-p", "0", "-n", "" + HomeEvening.FIRST_TOKENS));
         command.addAll(List.of("-pg", task.prompt() + ",0", "-pg", "0," + task.tokens()));
         command.addAll(victim == null ? List.of() : List.of("-pg", "0," + ENDLESS_TOKENS));
         command.addAll(more);

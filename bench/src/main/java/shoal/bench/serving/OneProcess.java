@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import shoal.bench.report.FatJar;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -39,7 +40,7 @@ record OneProcess(String text, double promptSeconds, double tokenSeconds) {
 
     private static Run run(Path model, String prompt, int tokens, String... more)
             throws IOException, InterruptedException {
-        List<String> command = Swarm.program();
+        List<String> command = FatJar.program();
         command.addAll(List.of("generate", "--model=" + model, "--prompt=" + prompt, "--tokens=" + tokens));
         command.addAll(List.of("--threads=1", "--no-draft", "--no-prefixes", "--temperature=0"));
         command.addAll(List.of(more));

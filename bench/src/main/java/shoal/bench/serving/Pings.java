@@ -8,6 +8,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import shoal.bench.report.Spread;
+import shoal.verticles.testbed.Testbed;
 
 /** Pings the desk from the laptop five times a second. The desk's kernel answers, and the answer waits in the queues that its uploads fill. */
 final class Pings implements AutoCloseable {
@@ -21,13 +22,13 @@ final class Pings implements AutoCloseable {
     private volatile boolean ended;
 
     /** Pings from now on, and keeps those pings before which files were travelling. */
-    Pings(Household house) {
+    Pings(Testbed house) {
         pinging = new FutureTask<>(() -> {
             var millis = new ArrayList<Double>();
-            for (long before = house.fetchedBytes(); !ended; ) {
+            for (long before = HomeEvening.fetchedBytes(house); !ended; ) {
                 TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
-                long now = house.fetchedBytes();
-                if (now - before > Home.RESTING_BYTES_PER_SECOND * PAUSE_MILLIS / 1000) {
+                long now = HomeEvening.fetchedBytes(house);
+                if (now - before > HomeEvening.RESTING_BYTES_PER_SECOND * PAUSE_MILLIS / 1000) {
                     millis.add(once(house));
                 }
                 before = now;
@@ -38,7 +39,7 @@ final class Pings implements AutoCloseable {
     }
 
     /** The median in milliseconds, while no machine runs. */
-    static double idleMillis(Household house) throws IOException, InterruptedException {
+    static double idleMillis(Testbed house) throws IOException, InterruptedException {
         var millis = new ArrayList<Double>();
         while (millis.size() < IDLE_PINGS) {
             millis.add(once(house));
@@ -46,9 +47,9 @@ final class Pings implements AutoCloseable {
         return Spread.of(millis).median();
     }
 
-    private static double once(Household house) throws IOException, InterruptedException {
-        InetAddress desk = InetAddress.ofLiteral(house.desk.space.address());
-        return house.laptop.space.call(() -> {
+    private static double once(Testbed house) throws IOException, InterruptedException {
+        InetAddress desk = InetAddress.ofLiteral(house.network().address("desk"));
+        return house.on("laptop").call(() -> {
             long begun = System.nanoTime();
             return desk.isReachable(TIMEOUT_MILLIS) ? (System.nanoTime() - begun) / 1e6 : TIMEOUT_MILLIS;
         });

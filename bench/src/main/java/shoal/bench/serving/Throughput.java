@@ -53,7 +53,7 @@ final class Throughput {
                         settings.kernels(),
                         settings.threads(),
                         Math.max(MOST_TOKENS_A_WORD * settings.prompt(), settings.tokens()) + 64);
-                var swarm = new Swarm(settings, Swarm.Shape.of(STAGES));
+                var swarm = new ServingRoles(settings, ServingRoles.Shape.of(STAGES));
                 var client = new Client(swarm.api())) {
             report.setting("kernels", alone.kernels());
             warmUp(alone, swarm, client);
@@ -70,7 +70,7 @@ final class Throughput {
     }
 
     /** Until the JVMs' compilers have seen all that will be measured, and rest; then fetched weights are to settle. */
-    private void warmUp(ShoalSide alone, Swarm swarm, Client client) throws IOException, InterruptedException {
+    private void warmUp(ShoalSide alone, ServingRoles swarm, Client client) throws IOException, InterruptedException {
         progress.accept("warming up …");
         alone.ask("prefill " + settings.prompt());
         alone.ask("decode " + settings.tokens());
@@ -158,7 +158,7 @@ final class Throughput {
                 PREFILL_AIM);
     }
 
-    private void users(Swarm swarm, Client client) throws IOException, InterruptedException {
+    private void users(ServingRoles swarm, Client client) throws IOException, InterruptedException {
         var ratios = new ArrayList<Double>();
         var one = new ArrayList<Double>();
         var many = new ArrayList<Double>();
@@ -203,7 +203,7 @@ final class Throughput {
      * tokens.
      */
     private static final class Together {
-        private final Swarm swarm;
+        private final ServingRoles swarm;
         private final Client client;
         private final int enough;
         private int begun;
@@ -213,7 +213,7 @@ final class Throughput {
         /** @param computed processor time of each stage's computing thread, in seconds */
         private record Look(long nanos, double[] computed, Work work) {}
 
-        Together(Swarm swarm, Client client, int tokens) {
+        Together(ServingRoles swarm, Client client, int tokens) {
             this.swarm = swarm;
             this.client = client;
             this.enough = tokens * 9 / 10;

@@ -87,8 +87,8 @@ final class Together {
     }
 
     /** One swarm and its rates, round by round. */
-    private record Side(String name, Swarm swarm, Client client, List<Double> answers, List<Double> prompts) {
-        Side(String name, Swarm swarm, Client client) {
+    private record Side(String name, ServingRoles swarm, Client client, List<Double> answers, List<Double> prompts) {
+        Side(String name, ServingRoles swarm, Client client) {
             this(name, swarm, client, new ArrayList<>(), new ArrayList<>());
         }
     }
@@ -105,9 +105,10 @@ final class Together {
         int threads = settings.threads();
         progress.accept("starting two single nodes, and a group of two …");
         try (Dllama other = peer == null ? null : prepare(peer);
-                var narrow = Swarm.unsplit(settings.loggedAs(model + "-narrow"), 1);
-                var wide = Swarm.unsplit(settings.withThreads(2 * threads).loggedAs(model + "-wide"), 1);
-                var group = Swarm.unsplit(settings.loggedAs(model + "-group"), 2);
+                var narrow = ServingRoles.unsplit(settings.loggedAs(model + "-narrow"), 1);
+                var wide =
+                        ServingRoles.unsplit(settings.withThreads(2 * threads).loggedAs(model + "-wide"), 1);
+                var group = ServingRoles.unsplit(settings.loggedAs(model + "-group"), 2);
                 var toNarrow = new Client(narrow.api());
                 var toWide = new Client(wide.api());
                 var toGroup = new Client(group.api())) {

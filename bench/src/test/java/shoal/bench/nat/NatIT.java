@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import shoal.verticles.cli.Main;
+import shoal.verticles.lab.Run;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -26,7 +27,7 @@ class NatIT {
 
     @BeforeEach
     void needsNamespaces() throws InterruptedException {
-        Optional<String> whyNot = Lab.whyNot();
+        Optional<String> whyNot = RoutedHomes.whyNot();
         assumeTrue(whyNot.isEmpty(), () -> whyNot.orElse(""));
     }
 
@@ -60,7 +61,7 @@ class NatIT {
     @Tag("deep")
     @Tag("routers")
     void theDoctorTellsTheRoutersApartAndFindsANarrowLine() throws Exception {
-        try (var lab = new Lab(List.of(Router.values()), 5)) {
+        try (var lab = new RoutedHomes(List.of(Router.values()), 5)) {
             lab.startRelay(folder.resolve("relay"));
             lab.narrow(Router.PORT.ordinal(), 1400);
 
@@ -88,35 +89,36 @@ class NatIT {
     @Tag("promise")
     void aNodeWithAProfileJoinsFromBehindARouter() throws Exception {
         String secret = "cluster.secretFile=" + Files.writeString(folder.resolve("secret"), "0123456789abcdef0123");
-        try (var lab = new Lab(List.of(Router.PORT, Router.SHUT), 5)) {
+        try (var lab = new RoutedHomes(List.of(Router.PORT, Router.SHUT), 5)) {
             lab.startRelay(folder.resolve("relay"), "--set", secret);
             for (int home = 0; home < 2; home++) {
-                List<String> command = Lab.java(Main.class, "node", "--listen-addr", "0.0.0.0", "--set", secret);
-                command.addAll(List.of("--bootstrap", Lab.RELAY + ":51820"));
+                List<String> command =
+                        RoutedHomes.java(Main.class, "node", "--listen-addr", "0.0.0.0", "--set", secret);
+                command.addAll(List.of("--bootstrap", RoutedHomes.RELAY + ":51820"));
                 command.addAll(List.of("--set", "store.directory=" + folder.resolve("node" + home)));
-                command.addAll(home == 0 ? List.of() : List.of("--relay", Lab.RELAY));
-                try (Child node = lab.inHome(home, "the node", command)) {
-                    node.await("commands travel by QUIC", Lab.START);
-                    node.await("through the relay 203.0.113.1:51820" + (home == 0 ? "," : " over TCP"), Lab.START);
-                    node.await("node [0-9a-f]+ of cluster .* listens on", Lab.START);
+                command.addAll(home == 0 ? List.of() : List.of("--relay", RoutedHomes.RELAY));
+                try (Run node = lab.inHome(home, "the node", command)) {
+                    node.awaitMatch("commands travel by QUIC");
+                    node.awaitMatch("through the relay 203.0.113.1:51820" + (home == 0 ? "," : " over TCP"));
+                    node.awaitMatch("node [0-9a-f]+ of cluster .* listens on");
                 }
             }
         }
     }
 
-    private Map<String, String> doctor(Lab lab, Router router) throws Exception {
+    private Map<String, String> doctor(RoutedHomes lab, Router router) throws Exception {
         String json = lab.inHome(
                         router.ordinal(),
                         "the doctor",
-                        Lab.java(
+                        RoutedHomes.java(
                                 Main.class,
                                 "doctor",
                                 "--json",
                                 "--relay",
-                                Lab.RELAY,
+                                RoutedHomes.RELAY,
                                 "--set",
                                 "store.directory=" + folder))
-                .await("^\\{.*", Lab.START)
+                .awaitMatch("^\\{.*")
                 .group();
         var found = new HashMap<String, String>();
         JsonMapper.shared()

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import shoal.verticles.lab.Switch;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -21,7 +22,7 @@ import tools.jackson.databind.json.JsonMapper;
 class HomeCommandIT {
     @Test
     void aModelThatNeedsSeveralMachinesIsPulledAndAsked(@TempDir Path folder) throws Exception {
-        Optional<String> whyNot = HomeNetwork.whyNot();
+        Optional<String> whyNot = Switch.whyNot();
         assumeTrue(whyNot.isEmpty(), () -> whyNot.orElse(""));
         Path report = folder.resolve("report.json");
         int exitCode = new CommandLine(new HomeCommand())

@@ -6,12 +6,16 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bench.report.FatJar;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.Switch;
 
 /** The bundled model on a link so slow that its layers travel as long as gigabytes do in a home. */
 @Tag("deep")
@@ -27,11 +31,11 @@ class SlowLinkIT {
     @Test
     @Timeout(600)
     void anAnswerOutlivesAReplacementThatFetchesForMinutes(@TempDir Path folder) throws Exception {
-        Optional<String> whyNot = HomeNetwork.whyNot();
+        Optional<String> whyNot = Switch.whyNot();
         assumeTrue(whyNot.isEmpty(), () -> whyNot.orElse(""));
         // In F32 it is large enough for a link that still carries full packets.
         Path model = folder.resolve(MODEL);
-        List<String> quantize = Swarm.program();
+        List<String> quantize = FatJar.program();
         quantize.addAll(
                 List.of("quantize", DraftModels.bundled().toString(), model.toString(), "F32", "--allow-requantize"));
         assertEquals(0, new ProcessBuilder(quantize).start().waitFor());
@@ -42,23 +46,24 @@ class SlowLinkIT {
                 "coordinator.spares=false",
                 "coordinator.groups=never",
                 "coordinator.warmUpSeconds=0");
-        try (var house = new Household(100, keys, Path.of("target", "slow-link"))) {
-            house.desk.start("up");
-            String invitation = house.desk.await("sh1-[-\\w]+(?=\\s)");
-            house.laptop.start("join", invitation, "--no-standby");
-            house.laptop.await("page and API");
-            house.desk.command("pull", model.toString());
-            Client.Answer whole = house.desk.ask(MODEL, PROMPT, TOKENS, _ -> {});
+        try (var house = HomeEvening.testbed(100, keys, Path.of("target", "slow-link"))) {
+            var desk = house.on("desk").up();
+            var laptop = house.on("laptop")
+                    .join(desk.firstInvitation(), "--no-standby")
+                    .awaitStart();
+            desk.command("pull", model.toString());
+            Client.Answer whole = HomeEvening.ask(desk, MODEL, PROMPT, TOKENS, _ -> {});
             assertEquals(TOKENS, whole.tokens(), whole.error());
 
-            house.box.start("join", invitation, "--no-standby");
-            house.box.await("page and API");
+            var box =
+                    house.on("box").join(desk.firstInvitation(), "--no-standby").awaitStart();
             long leastBytes = Files.size(model) * 4 / 10; // The desk has no room for them.
-            house.box.choke(leastBytes * Byte.SIZE / OUTLASTED_SECONDS);
-            house.laptop.choke(200_000); // The answer is still under way when the kill has taken effect.
-            Client.Answer hurt = house.desk.ask(MODEL, PROMPT, TOKENS, piece -> {
+            box.link(Conditions.PERFECT.withRate(leastBytes * Byte.SIZE / OUTLASTED_SECONDS, Duration.ofMillis(200)));
+            laptop.link(Conditions.PERFECT.withRate(
+                    200_000, Duration.ofMillis(200))); // The answer is still under way when the kill has taken effect.
+            Client.Answer hurt = HomeEvening.ask(desk, MODEL, PROMPT, TOKENS, piece -> {
                 if (piece == 0) {
-                    house.laptop.kill();
+                    laptop.crash();
                 }
             });
 

@@ -234,7 +234,7 @@ final class ShoalCommand implements Runnable {
                     spec.commandLine(), "--log-level is '" + level + "', allowed are error, warn, info, debug, trace.");
         }
         environment.log().askFor(level);
-        ConsoleLog.setLevel(level);
+        ConsoleLog.setLevel(environment, level);
     }
 
     private static Map.Entry<String, Class<?>> entry(String name, Class<?> command) {

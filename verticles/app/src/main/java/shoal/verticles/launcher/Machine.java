@@ -180,7 +180,8 @@ public final class Machine implements AutoCloseable {
         QuicEndpoint quic = await(QuicEndpoint.open(
                 started.vertx(),
                 identity,
-                quicSettings(entry.secret(), own == null ? addresses.withoutBus(welcome) : own.quic())));
+                quicSettings(entry.secret(), own == null ? addresses.withoutBus(welcome) : own.quic()),
+                environment.sockets()));
         var now = new Running(quic, bus, Objects.requireNonNull(store));
         running = now;
         EnvelopeStreams streams = started.carry(now);
@@ -332,8 +333,8 @@ public final class Machine implements AutoCloseable {
     }
 
     /** Founds a bus of {@link Membership.Bus#ON_DEMAND} now. */
-    public void openBus() {
-        busOpener.get();
+    public Future<?> openBus() {
+        return busOpener.get();
     }
 
     /** Where it answers programs over HTTP, or null if it does not. */

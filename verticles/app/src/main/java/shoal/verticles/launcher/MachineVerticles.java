@@ -149,7 +149,7 @@ final class MachineVerticles {
     List<Deployable> forCoordinators(String software) {
         var all = new ArrayList<Deployable>();
         if (machine.has(Part.COURTESY)) {
-            all.add(new AwakeVerticle(bus, () -> !isIdle(), SleepLock::take));
+            all.add(new AwakeVerticle(bus, () -> !isIdle(), () -> SleepLock.take(environment)));
         }
         if (machine.has(Part.SWARM_STATE)) {
             all.add(new SwarmStateVerticle(

@@ -62,7 +62,8 @@ public final class Redemption {
                         settings.software(),
                         QuicEndpoint.PROTOCOL,
                         null,
-                        environment.localSecret())));
+                        environment.localSecret()),
+                environment.sockets()));
         try {
             awaitRelays(endpoint, code.relays());
             PeerConnection owner = connect(endpoint, code, settings);

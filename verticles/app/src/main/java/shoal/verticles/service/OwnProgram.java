@@ -13,16 +13,19 @@ import shoal.verticles.environment.Environment;
 public final class OwnProgram {
     private OwnProgram() {}
 
-    /** @throws IOException if this process runs from classes */
     public static List<String> command(Environment environment) throws IOException {
         String url = String.valueOf(OwnProgram.class.getResource("OwnProgram.class"));
-        if (!url.startsWith("jar:file:")) {
-            throw new IOException(
-                    "this Shoal does not run from its jar, and so cannot start itself. Build it with: ./shoal build");
+        Path runtime = Path.of(System.getProperty("java.home"));
+        if (!url.startsWith("jar:file:")) { // It runs from classes, as in an IDE or a test.
+            return List.of(
+                    runtime.resolve("bin/java").toString(),
+                    "-cp",
+                    System.getProperty("java.class.path"),
+                    "shoal.verticles.cli.Main");
         }
         Path jar = Path.of(URI.create(url.substring("jar:".length(), url.lastIndexOf("!/"))))
                 .toRealPath();
-        Path runtime = Path.of(System.getProperty("java.home"));
+
         if (System.getProperty("os.name", "").startsWith("Windows")) {
             return List.of(
                     runtime.resolve("bin/javaw.exe").toString(),

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** Published coding agents, unmodified, read a file and copy it by two tool calls. They have the settings of docs/use/CLIENTS.md. */
@@ -29,8 +31,8 @@ final class AgentsIT {
     @TempDir
     private static Path directory;
 
-    private static Program program;
-    private static Program.Running node;
+    private static Testbed testbed;
+    private static Run node;
     private static Path executables;
     private static String url;
 
@@ -42,18 +44,19 @@ final class AgentsIT {
 
     @BeforeAll
     static void serve() throws Exception {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
         deadEnd = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         deadEnd.start();
         executables = ClientPrograms.installNpm(SOURCES);
         Path seeds = ScriptedModel.writeInto(directory.resolve("seeds"));
-        String bootstrap = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString())
+        String bootstrap = testbed.on("rendezvous")
+                .role("rendezvous", "--port", "0", "--seed-dir", seeds.toString())
                 .awaitReady()
                 .toString();
-        var coordinator = program.role(
-                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
+        var coordinator = testbed.on("coordinator")
+                .role("coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
         for (int i = 0; i < 2; i++) {
-            node = program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap);
+            node = testbed.on("node" + i).role("node", "--port", "0", "--bootstrap", bootstrap);
         }
         coordinator.awaitEvent("swarm_ready");
         url = coordinator.awaitEvent("ready").path("api").asString().replace("/v1", "");
@@ -62,7 +65,7 @@ final class AgentsIT {
     @AfterAll
     static void end() {
         deadEnd.stop(0);
-        program.close();
+        testbed.close();
     }
 
     @Test

@@ -34,6 +34,8 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -51,40 +53,40 @@ final class ApiIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
     private String base;
     private String key = "";
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
         http.shutdownNow();
-        program.close();
+        testbed.close();
     }
 
     @Test
     void answersInTheFormOfOpenAi() throws Exception {
         Path model = withTemplate(directory);
-        Path seeds = program.seeds(model, 2);
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
+        Path seeds = Checkout.seeds(testbed, model, 2);
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
-        PlanAndProofChecks.withoutCoordinator(program, bootstrap);
-        var coordinator = program.role(
-                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
+        PlanAndProofChecks.withoutCoordinator(testbed, bootstrap);
+        var coordinator = testbed.on("coordinator")
+                .role("coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
         base = coordinator.awaitEvent("ready").path("api").asString();
         var early = get("/health", 503);
         assertTrue(early.path("reason").asString().contains("not ready"), early::toString);
         var refused = post("/completions", "{\"prompt\":\"Once\"}", 503);
         assertTrue(refused.path("error").path("message").asString().contains("not ready"), refused::toString);
-        var planAndProof = new PlanAndProofChecks(program, bootstrap, base);
+        var planAndProof = new PlanAndProofChecks(testbed, bootstrap, base);
         planAndProof.withoutNodes();
-        var nodes = new ArrayList<Program.Running>();
+        var nodes = new ArrayList<Run>();
         for (int i = 0; i < 2; i++) {
-            nodes.add(program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap));
+            nodes.add(testbed.on("node" + i).role("node", "--port", "0", "--bootstrap", bootstrap));
         }
         coordinator.awaitEvent("swarm_ready");
 
@@ -205,14 +207,14 @@ final class ApiIT {
                 chunks.getLast().path("choices").get(0).path("finish_reason").asString());
     }
 
-    private void everyMachineIsListed(List<Program.Running> processes) throws Exception {
+    private void everyMachineIsListed(List<Run> processes) throws Exception {
         assertEquals(
                 "stories", get("/models", 200).path("data").get(0).path("id").asString());
         assertTrue(get("/models/stories", 200).path("ready").asBoolean());
         get("/models/gpt-9", 404);
         assertEquals("ok", get("/health", 200).path("status").asString());
         var expected = new TreeMap<Long, String>();
-        for (Program.Running one : processes) {
+        for (Run one : processes) {
             JsonNode ready = one.awaitEvent("ready");
             expected.put(ready.path("pid").asLong(), roleAndId(ready));
         }
@@ -385,16 +387,16 @@ final class ApiIT {
     @Test
     void aKeyIsAskedFor() throws Exception {
         Path keyFile = Files.writeString(directory.resolve("key"), KEY + "\n");
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0");
-        var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                rendezvous.awaitReady().toString(),
-                "--set",
-                "api.keyFile=" + keyFile);
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0");
+        var coordinator = testbed.on("coordinator")
+                .role(
+                        "coordinator",
+                        "--port",
+                        "0",
+                        "--bootstrap",
+                        rendezvous.awaitReady().toString(),
+                        "--set",
+                        "api.keyFile=" + keyFile);
         base = coordinator.awaitEvent("ready").path("api").asString();
         assertEquals(
                 "authentication_error",
@@ -402,15 +404,15 @@ final class ApiIT {
         get("/health", 503);
         key = KEY;
         assertEquals(0, get("/models", 200).path("data").size());
-        var taken = program.role(
-                "taken",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                rendezvous.awaitReady().toString(),
-                "--set",
-                "api.port=" + URI.create(base).getPort());
+        var taken = testbed.on("taken")
+                .role(
+                        "coordinator",
+                        "--port",
+                        "0",
+                        "--bootstrap",
+                        rendezvous.awaitReady().toString(),
+                        "--set",
+                        "api.port=" + URI.create(base).getPort());
         assertFalse(taken.awaitExit() == 0, taken::said);
         taken.awaitLog("cannot be used for HTTP");
     }
@@ -419,7 +421,7 @@ final class ApiIT {
 
     /** The bundled model with a chat template, which it has none of its own. */
     static Path withTemplate(Path directory) throws IOException {
-        byte[] file = Files.readAllBytes(Program.MODEL);
+        byte[] file = Files.readAllBytes(Checkout.MODEL);
         Gguf gguf = GgufReader.read(java.lang.foreign.MemorySegment.ofArray(file));
         var metadata = new LinkedHashMap<>(gguf.metadata());
         metadata.put(
@@ -436,18 +438,18 @@ final class ApiIT {
     }
 
     private String generate(Path model, String prompt) {
-        var said = program.run(
-                "alone",
-                "generate",
-                "--model",
-                model.toString(),
-                "--prompt",
-                prompt,
-                "--tokens",
-                "40",
-                "--temperature",
-                "0",
-                "--json");
+        var said = testbed.on("alone")
+                .attempt(
+                        "generate",
+                        "--model",
+                        model.toString(),
+                        "--prompt",
+                        prompt,
+                        "--tokens",
+                        "40",
+                        "--temperature",
+                        "0",
+                        "--json");
         assertEquals(0, said.awaitExit(), said::said);
         return said.json().path("text").asString();
     }

@@ -54,7 +54,7 @@ final class BrowserIT {
     @Test
     @Tag("tab-models")
     void dopplerGeneratesWithShardsAndPrefillsFromPeers() throws Exception {
-        run("doppler.test.js", Program.MODEL.toString());
+        run("doppler.test.js", Checkout.MODEL.toString());
     }
 
     private static void requireCoturn() {
@@ -72,7 +72,7 @@ final class BrowserIT {
                 "--test-force-exit",
                 BrowserPrograms.SOURCES.resolve(script).toString()));
         command.addAll(List.of(arguments));
-        String shoal = Program.JSON.writeValueAsString(Program.launcher());
+        String shoal = Checkout.JSON.writeValueAsString(Checkout.launcher());
         ClientPrograms.run(
                 directory, directory, Map.of("SHOAL_COMMAND", shoal, "SHOAL_CHROMIUM", chromium.toString()), command);
         String report = Files.readString(directory.resolve("report.tap"));

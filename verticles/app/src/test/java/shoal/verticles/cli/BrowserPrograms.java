@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 /** What tests with tabs and webtorrent need. Each method skips the test, with the remedy, where its program is missing. */
 public final class BrowserPrograms {
     /** Scripts in this folder can import webtorrent, bittorrent-tracker, doppler-gpu and playwright-core. */
-    public static final Path SOURCES = Program.REPOSITORY.resolve("verticles/browser/test");
+    public static final Path SOURCES = Checkout.REPOSITORY.resolve("verticles/browser/test");
 
     private BrowserPrograms() {}
 

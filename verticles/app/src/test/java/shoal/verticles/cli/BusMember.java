@@ -67,7 +67,7 @@ final class BusMember implements AutoCloseable {
 
     /** Sends JSON text as it is; returns the reply as it is. */
     JsonNode send(String to, String envelope) {
-        return Program.JSON.readTree(await(bus.request(node(to), envelope, BOUND)));
+        return Checkout.JSON.readTree(await(bus.request(node(to), envelope, BOUND)));
     }
 
     /** Sends a command and does not wait. */

@@ -12,9 +12,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.verticles.testbed.Computer;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -50,7 +52,7 @@ enum ChatApi {
         this.path = path;
     }
 
-    Answer ask(Program.Running machine, Question question, boolean streams) throws IOException, InterruptedException {
+    Answer ask(Computer machine, Question question, boolean streams) throws IOException, InterruptedException {
 
         var sum = new Sum();
         send(machine, path, request(question).put("stream", streams), event -> read(event, streams, sum));
@@ -58,10 +60,9 @@ enum ChatApi {
     }
 
     /** Gives the listener the reply, or each of its events. */
-    static void send(Program.Running machine, String path, ObjectNode body, Consumer<JsonNode> listener)
+    static void send(Computer machine, String path, ObjectNode body, Consumer<JsonNode> listener)
             throws IOException, InterruptedException {
-        HttpRequest request = HttpRequest.newBuilder(
-                        URI.create(JoinIT.api(machine)).resolve(path))
+        HttpRequest request = HttpRequest.newBuilder(URI.create(machine.api()).resolve(path))
                 .header("Content-Type", "application/json")
                 .POST(HttpRequest.BodyPublishers.ofString(body.toString()))
                 .build();
@@ -75,7 +76,7 @@ enum ChatApi {
             response.body()
                     .map(line -> line.replaceFirst("^(data:)? +", "")) // Spaces keep a slow stream of JSON lines alive.
                     .filter(line -> line.startsWith("{"))
-                    .map(Program.JSON::readTree)
+                    .map(Checkout.JSON::readTree)
                     .forEach(event -> {
                         assertEquals(
                                 "",
@@ -88,7 +89,7 @@ enum ChatApi {
     }
 
     ObjectNode request(Question question) throws IOException {
-        ObjectNode body = Program.JSON.createObjectNode().put("model", question.model());
+        ObjectNode body = Checkout.JSON.createObjectNode().put("model", question.model());
         ArrayNode messages = body.putArray(this == RESPONSES ? "input" : "messages");
         if (!question.system().isEmpty() && this == MESSAGES) {
             body.put("system", question.system());
@@ -176,7 +177,7 @@ enum ChatApi {
                     case "response.reasoning_summary_text.delta" ->
                         sum.thought.append(event.path("delta").asString());
                     case "response.function_call_arguments.delta" ->
-                        sum.call(Program.JSON.missingNode(), event.path("delta"));
+                        sum.call(Checkout.JSON.missingNode(), event.path("delta"));
                     default -> {}
                 }
             }
@@ -223,9 +224,32 @@ enum ChatApi {
             var calls = new ArrayList<Call>();
             for (int i = 0; i < names.size(); i++) {
                 calls.add(new Call(
-                        names.get(i), Program.JSON.readTree(arguments.get(i).toString())));
+                        names.get(i), Checkout.JSON.readTree(arguments.get(i).toString())));
             }
             return new Answer(thought.toString(), text.toString(), calls);
         }
+    }
+
+    /** Streams a completion or a chat from the desk, and kills the laptop, which must have had layers, at the first text. */
+    static String answerThroughAKill(Computer desk, Computer laptop, String path, ObjectNode request)
+            throws IOException, InterruptedException {
+        send(
+                desk,
+                path,
+                request.deepCopy().put("max_tokens", 1),
+                reply -> assertEquals(
+                        2,
+                        Set.copyOf(reply.at("/shoal/stages").findValuesAsString("node"))
+                                .size(),
+                        desk::said));
+        var text = new StringBuilder();
+        send(desk, path, request.put("stream", true), event -> {
+            text.append(event.at("/choices/0/text").asString(""))
+                    .append(event.at("/choices/0/delta/content").asString(""));
+            if (!text.isEmpty()) {
+                laptop.machine().process.destroyForcibly();
+            }
+        });
+        return text.toString();
     }
 }

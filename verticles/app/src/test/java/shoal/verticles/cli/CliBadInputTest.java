@@ -277,7 +277,7 @@ final class CliBadInputTest {
     @Test
     void doctorListsEachDeviceWithAllThatIsKnownOfIt() {
         run("doctor --json --set quic.port=0");
-        JsonNode devices = Program.JSON.readTree(out).path("devices");
+        JsonNode devices = Checkout.JSON.readTree(out).path("devices");
         long known = KernelChoice.deviceProviders().stream()
                 .filter(provider -> provider.readiness() instanceof KernelProvider.Readiness.Ready)
                 .mapToLong(provider -> provider.devices().size())

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /** Installs the pinned clients of src/test/clients, and runs them with a clean environment. */
 public final class ClientPrograms {
-    static final Path SOURCES = Program.REPOSITORY.resolve("verticles/app/src/test/clients");
+    static final Path SOURCES = Checkout.REPOSITORY.resolve("verticles/app/src/test/clients");
 
     private static final String OLLAMA_MODULE = "github.com/ollama/ollama@v0.40.4";
     private static final Duration BOUND = Duration.ofMinutes(10);
@@ -37,7 +37,7 @@ public final class ClientPrograms {
 
     /** Returns the folder for PYTHONPATH. Only the modules that a test imports get compiled, which saves most of the time. */
     static Path installPip() throws IOException, InterruptedException {
-        Path target = Program.REPOSITORY.resolve("verticles/app/target/python-clients");
+        Path target = Checkout.REPOSITORY.resolve("verticles/app/target/python-clients");
         return install(
                 SOURCES.resolve("requirements.txt"),
                 target,
@@ -56,7 +56,7 @@ public final class ClientPrograms {
     static Path downloadOllama() throws IOException, InterruptedException {
         assumeInstalled("go");
         String report = run(new ProcessBuilder("go", "mod", "download", "-json", OLLAMA_MODULE));
-        return Path.of(Program.JSON
+        return Path.of(Checkout.JSON
                 .readTree(report.substring(report.indexOf('{')))
                 .required("Dir")
                 .asString());

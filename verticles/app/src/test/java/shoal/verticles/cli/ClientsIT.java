@@ -40,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.library.Shoal;
+import shoal.verticles.testbed.Testbed;
 
 /** The vendors' SDKs for JavaScript, Python and Java each hold a conversation with tools, whole and streamed, with one swarm. */
 final class ClientsIT {
@@ -50,32 +51,21 @@ final class ClientsIT {
     @TempDir
     private static Path directory;
 
-    private static Program program;
+    private static Testbed testbed;
     private static String url;
 
     @BeforeAll
     static void serve() throws IOException {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
         Path model = ScriptedModel.writeInto(directory.resolve("seeds")).resolve(ScriptedModel.NAME + ".gguf");
-        var up = program.start(
-                "up",
-                "up",
-                model.toString(),
-                "--port",
-                "0",
-                "--store",
-                "store",
-                "--listen-addr",
-                "127.0.0.1",
-                "--set",
-                "quic.port=0");
-        url = up.awaitLine("/v1").replaceFirst(".*(http://\\S+)/v1.*", "$1");
+        var up = testbed.on("up").up(model.toString(), "--store", "store", "--set", "quic.port=0");
+        url = up.page().toString();
         up.awaitLine("ready on ");
     }
 
     @AfterAll
     static void end() {
-        program.close();
+        testbed.close();
     }
 
     @Test

@@ -16,6 +16,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** The demo keeps its promises: separate processes, one process's answer, and nothing left behind. */
@@ -27,16 +29,16 @@ final class DemoIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     /** The README's first command. */
@@ -95,8 +97,8 @@ final class DemoIT {
     void aModelWithAChatTemplateSurvivesAKillOnReplicasThatFetchFromNodes() throws IOException {
         String model = ApiIT.withTemplate(directory).toString();
         JsonNode report = demo("--model", model, "--nodes", "5", "--shards", "2", "--kill");
-        JsonNode alone = program.run(
-                        "alone",
+        JsonNode alone = testbed.on("alone")
+                .attempt(
                         "generate",
                         "--model",
                         model,
@@ -117,13 +119,13 @@ final class DemoIT {
     @Tag("deep")
     @Tag("demos")
     void childrenEndWhenTheLauncherIsKilled() {
-        var demo = program.start("demo", "demo", "--nodes", "1", "--shards", "1", "--tokens", "300");
+        var demo = testbed.on("demo").start("demo", "--nodes", "1", "--shards", "1", "--tokens", "300");
         demo.awaitLine(" 6/19 ");
         List<ProcessHandle> children = demo.descendants();
         assertEquals(3, children.size(), demo::said);
         demo.kill();
         try {
-            children.forEach(Program::awaitEnd);
+            children.forEach(Run::awaitEnd);
         } finally {
             children.forEach(ProcessHandle::destroyForcibly);
         }
@@ -133,9 +135,8 @@ final class DemoIT {
     @Tag("deep")
     @Tag("demos")
     void aKeptSwarmAnswersUntilItIsStopped() throws IOException {
-        program.environment(
-                "JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + Files.createDirectories(directory.resolve("tmp")));
-        var demo = program.start("demo", "demo", "--keep", "--nodes", "1", "--shards", "1", "--tokens", "2");
+        testbed.variable("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + Files.createDirectories(directory.resolve("tmp")));
+        var demo = testbed.on("demo").start("demo", "--keep", "--nodes", "1", "--shards", "1", "--tokens", "2");
         List<ProcessHandle> children = List.of();
         try {
             demo.awaitLine(" 6/19 ");
@@ -144,13 +145,13 @@ final class DemoIT {
             assertEquals(0, demo.awaitExit(), demo::said);
             assertEquals(3, children.size(), demo::said);
             String at = hint.substring(hint.indexOf("--at ") + "--at ".length(), hint.indexOf(" --prompt"));
-            var told = program.run("told", "generate", "--at", at, "--prompt", "Once", "--tokens", "3");
+            var told = testbed.on("told").attempt("generate", "--at", at, "--prompt", "Once", "--tokens", "3");
             assertEquals(0, told.awaitExit(), told::said);
             assertEquals(" upon a time", told.out());
-            var stop = program.run("stop", "demo", "--stop");
+            var stop = testbed.on("stop").attempt("demo", "--stop");
             assertEquals(0, stop.awaitExit(), stop::said);
             assertEquals("Ended 1 swarm(s).", stop.out());
-            children.forEach(Program::awaitEnd);
+            children.forEach(Run::awaitEnd);
         } finally {
             children.forEach(ProcessHandle::destroyForcibly);
         }
@@ -161,8 +162,8 @@ final class DemoIT {
     void oneTwoAndFourMachinesGiveTheSameAnswerAndLeaveNothingBehind() throws IOException {
         Path temporary = Files.createDirectories(directory.resolve("tmp"));
         // Each round waits until the compilers are calm, which C1 alone is much sooner.
-        program.environment("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -Djava.io.tmpdir=" + temporary);
-        var demo = program.start("demo", "demo", "--together", "--json", "--prompt", "Once", "--tokens", "11");
+        testbed.variable("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -Djava.io.tmpdir=" + temporary);
+        var demo = testbed.on("demo").start("demo", "--together", "--json", "--prompt", "Once", "--tokens", "11");
         // Each wait has a limit of its own, which the whole demo can exceed on a busy machine.
         List.of("machine-1 ", "machine-2 ", "machine-4 ").forEach(demo::awaitLog);
         assertEquals(0, demo.awaitExit(), demo::said);
@@ -185,7 +186,7 @@ final class DemoIT {
     @Test
     @Tag("promise")
     void expertsComeFromEveryKindOfHolderAndOneIsKilled() {
-        var demo = program.startPlainly("demo", "demo", "--experts", "--json", "--tokens", "48");
+        var demo = testbed.on("demo").launch(Checkout.plainly("demo", "--experts", "--json", "--tokens", "48"));
         assertEquals(0, demo.awaitExit(), demo::said);
         JsonNode report = demo.json();
         assertTrue(report.path("identical").asBoolean(), report::toString);
@@ -199,7 +200,7 @@ final class DemoIT {
     private JsonNode demo(String... options) {
         var arguments = new ArrayList<String>(List.of("demo", "--json"));
         arguments.addAll(List.of(options));
-        var demo = program.startPlainly("demo", arguments.toArray(String[]::new));
+        var demo = testbed.on("demo").launch(Checkout.plainly(arguments.toArray(String[]::new)));
         assertEquals(0, demo.awaitExit(), demo::said);
         JsonNode report = demo.json();
         assertTrue(report.path("identical").asBoolean(), report::toString);

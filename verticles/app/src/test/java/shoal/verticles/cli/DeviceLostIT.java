@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** A device that breaks in the middle of an answer: its node says so and ends, another takes over, and the answer goes on. */
@@ -39,17 +40,17 @@ final class DeviceLostIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
         http.shutdownNow();
-        program.close();
+        testbed.close();
     }
 
     /** An OpenCL library whose device breaks once a file is there; skipped where there is no device or no compiler. */
@@ -89,22 +90,22 @@ final class DeviceLostIT {
     void anAnswerOutlivesItsDevice() throws Exception {
         Path library = breakingLibrary();
         Path broken = directory.resolve("broken");
-        Path seeds = program.seeds(Program.MODEL, 2);
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
+        Path seeds = Checkout.seeds(testbed, Checkout.MODEL, 2);
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
-        var coordinator = program.role("coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap);
-        program.environment("SHOAL_OPENCL", library.toString());
-        program.environment("SHOAL_BREAKS_WHEN", broken.toString());
-        var node = program.role("device", "node", "--port", "0", "--bootstrap", bootstrap, "--device", "opencl:0");
+        var coordinator = testbed.on("coordinator").role("coordinator", "--port", "0", "--bootstrap", bootstrap);
+        testbed.variable("SHOAL_OPENCL", library.toString());
+        testbed.variable("SHOAL_BREAKS_WHEN", broken.toString());
+        var node = testbed.on("device").role("node", "--port", "0", "--bootstrap", bootstrap, "--device", "opencl:0");
         String deviceId = node.awaitEvent("ready").path("id").asString();
         String base = coordinator.awaitEvent("ready").path("api").asString();
         coordinator.awaitEvent("swarm_ready");
 
         List<JsonNode> undisturbed = ask(base, _ -> {});
         assertEquals(List.of(deviceId), nodes(last(undisturbed)), coordinator::said);
-        program.environmentAsBefore();
+        testbed.forgetVariables();
         // not up yet when the device breaks, or layers might have moved to it
-        var plain = program.role("plain", "node", "--port", "0", "--bootstrap", bootstrap);
+        var plain = testbed.on("plain").role("node", "--port", "0", "--bootstrap", bootstrap);
         List<JsonNode> answer = ask(base, count -> {
             if (count == 3) {
                 Files.createFile(broken);
@@ -147,7 +148,7 @@ final class DeviceLostIT {
             for (Iterator<String> at = lines.iterator(); at.hasNext(); ) {
                 String line = at.next();
                 if (line.startsWith("data: {")) {
-                    chunks.add(Program.JSON.readTree(line.substring("data: ".length())));
+                    chunks.add(Checkout.JSON.readTree(line.substring("data: ".length())));
                     heard.chunk(chunks.size());
                 }
             }

@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,48 +34,43 @@ class DraftsIT {
                 converted("Q4_0"),
                 directory.resolve("small-q4_0.gguf")); // rm would delete a conversion from the cache.
 
-        try (var program = new Program(directory)) {
-            var plain = start(program, "plain", "up", large.toString(), Program.WITHOUT_DRAFTS);
+        try (var testbed = Checkout.processes(directory)
+                .withOptions("--log-level=info", "--set=compute.threads=1", "--set=compute.device=cpu")) {
+            var plain = testbed.on("plain").up(large.toString(), Checkout.WITHOUT_DRAFTS);
             List<String> chats;
             List<String> story;
-            try (var api = new Streams(JoinIT.api(plain), TOKENS)) {
+            try (var api = new Streams(plain.api(), TOKENS)) {
                 api.awaitHealth();
                 chats = chats(api);
                 story = api.begin(1).texts();
                 assertEquals(0, api.counter("shoal_drafted_tokens_total"));
             }
-            plain.kill();
+            plain.crash();
 
-            var desk = start(
-                    program,
-                    "desk",
-                    "up",
-                    large.toString(),
-                    "--set=coordinator.nodes=2",
-                    "--set=coordinator.groups=never");
-            var laptop = start(
-                    program,
-                    "laptop",
-                    "join",
-                    JoinIT.code(desk.awaitLine("others join with:  shoal join sh1-")),
-                    "--no-standby");
-            try (var api = new Streams(JoinIT.api(desk), TOKENS)) {
+            var desk = testbed.on("desk")
+                    .up(large.toString(), "--set=coordinator.nodes=2", "--set=coordinator.groups=never");
+            var laptop = testbed.on("laptop").join(desk.firstInvitation(), "--no-standby");
+            try (var api = new Streams(desk.api(), TOKENS)) {
                 api.awaitSwarm(swarm -> Streams.in(swarm, "serving").size() == 2);
                 // The bundled model is smaller still, but has another vocabulary.
-                command(program, "pull", Program.MODEL.toString(), small.toString());
+                desk.command("pull", Checkout.MODEL.toString(), small.toString());
                 assertTrue(
-                        desk.awaitLog(" drafts for ").toLowerCase(Locale.ROOT).contains("q4_0"), desk::said);
+                        desk.machine()
+                                .awaitLog(" drafts for ")
+                                .toLowerCase(Locale.ROOT)
+                                .contains("q4_0"),
+                        desk::said);
                 assertEquals(chats, chats(api));
                 assertTrue(api.counter("shoal_accepted_tokens_total") > 0);
 
                 Streams.UnderWay answer = api.begin(1);
                 answer.awaitAll();
-                laptop.kill();
+                laptop.crash();
                 assertEquals(story, answer.texts());
                 assertTrue(
                         answer.told().getFirst().last().at("/shoal/recoveries").asInt() > 0, desk::said);
 
-                command(program, "rm", small.getFileName().toString());
+                desk.command("rm", small.getFileName().toString());
                 desk.awaitLog(" drafts no more");
             }
         }
@@ -87,7 +81,7 @@ class DraftsIT {
         var said = new ArrayList<String>();
         for (String ask :
                 List.of("Rename total to result:\n" + FILE, "Why is the sky blue?", "Describe Oslo in JSON.")) {
-            ObjectNode body = Program.JSON
+            ObjectNode body = Checkout.JSON
                     .createObjectNode()
                     .put("max_tokens", 32)
                     .put("seed", 1)
@@ -95,11 +89,11 @@ class DraftsIT {
                     .put("temperature", ask.contains(FILE) ? 0 : 0.7);
             body.putArray("messages").addObject().put("role", "user").put("content", ask);
             if (ask.contains("JSON")) {
-                body.set("response_format", Program.JSON.readTree("""
+                body.set("response_format", Checkout.JSON.readTree("""
                     {"type": "json_schema", "json_schema": {"name": "city", "schema": {"type": "object",
                      "properties": {"name_of_the_city": {"type": "string"}}, "required": ["name_of_the_city"]}}}"""));
             }
-            said.add(Program.JSON
+            said.add(Checkout.JSON
                     .readTree(String.join("", api.chat(body.toString(), Integer.MAX_VALUE)))
                     .required("choices")
                     .toString());
@@ -110,32 +104,5 @@ class DraftsIT {
     private static Path converted(String type) throws IOException {
         PublishedModels.require(PublishedModels.SMOL + ":" + type);
         return Models.resolve(PublishedModels.SMOL + ":" + type, Environment.ofProcess());
-    }
-
-    private Program.Running start(Program program, String name, String... words) {
-        return program.start(
-                name,
-                with(
-                        words,
-                        store(name),
-                        "--name=" + name,
-                        "--port=0",
-                        "--listen-addr=127.0.0.1",
-                        "--log-level=info",
-                        "--set=compute.threads=1",
-                        "--set=compute.device=cpu"));
-    }
-
-    private void command(Program program, String... words) {
-        Program.Running command = program.run("command", with(words, store("desk")));
-        assertEquals(0, command.awaitExit(), command::said);
-    }
-
-    private String store(String name) {
-        return "--store=" + directory.resolve("stores").resolve(name);
-    }
-
-    private static String[] with(String[] words, String... more) {
-        return Stream.concat(Stream.of(words), Stream.of(more)).toArray(String[]::new);
     }
 }

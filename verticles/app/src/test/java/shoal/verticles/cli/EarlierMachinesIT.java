@@ -19,6 +19,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -32,19 +34,19 @@ final class EarlierMachinesIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
     private Path store;
     private URI api;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
         store = directory.resolve("store");
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     @Test
@@ -79,17 +81,18 @@ final class EarlierMachinesIT {
         }
         Path files = store.resolve("models/files.json");
         Files.writeString(files, Files.readString(files).replace("STORE", store.toString()));
-        JsonNode owner = Program.JSON.readTree(store.resolve("swarm.json")).required("owner");
+        JsonNode owner = Checkout.JSON.readTree(store.resolve("swarm.json")).required("owner");
 
-        api = URI.create(JoinIT.api(program.start(
-                "up", "up", "--store=" + store, "--port=0", "--listen-addr=127.0.0.1", "--set=compute.device=cpu")));
-        assertEquals(owner, Program.JSON.readTree(store.resolve("swarm.json")).path("owner"));
+        api = URI.create(testbed.on("up")
+                .up("--store=" + store, "--set=compute.device=cpu")
+                .api());
+        assertEquals(owner, Checkout.JSON.readTree(store.resolve("swarm.json")).path("owner"));
         assertEquals("2147483648", command("config", "get", "memory"));
     }
 
     private String complete(String model, String prompt, int tokens, String key)
             throws IOException, InterruptedException {
-        JsonNode body = Program.JSON
+        JsonNode body = Checkout.JSON
                 .createObjectNode()
                 .put("model", model)
                 .put("prompt", prompt)
@@ -104,14 +107,14 @@ final class EarlierMachinesIT {
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
             String reply =
                     http.send(request, HttpResponse.BodyHandlers.ofString()).body();
-            return Program.JSON.readTree(reply).at("/choices/0/text").asString(reply);
+            return Checkout.JSON.readTree(reply).at("/choices/0/text").asString(reply);
         }
     }
 
     private String command(String... words) {
-        Program.Running command = program.run(
-                "command",
-                Stream.concat(Stream.of(words), Stream.of("--store=" + store)).toArray(String[]::new));
+        Run command = testbed.on("command")
+                .attempt(Stream.concat(Stream.of(words), Stream.of("--store=" + store))
+                        .toArray(String[]::new));
         assertEquals(0, command.awaitExit(), command::said);
         return command.out().strip();
     }

@@ -27,7 +27,7 @@ enum EarlierVersion {
         var start = Stream.of(
                 "env",
                 "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1",
-                Program.command("node").getFirst(),
+                Checkout.command("node").getFirst(),
                 "-jar",
                 file("shoal.jar"));
         return Stream.concat(start, Stream.of(arguments)).toList();

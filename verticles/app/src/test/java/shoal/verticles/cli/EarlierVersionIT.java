@@ -17,6 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
 import shoal.verticles.trace.Collector;
 import tools.jackson.databind.JsonNode;
 
@@ -44,57 +47,40 @@ final class EarlierVersionIT {
     private void computeBetweenTodaysNodes(EarlierVersion earlier, boolean audits, boolean traces) throws Exception {
         String secret = "cluster.secretFile=" + Files.writeString(directory.resolve("secret"), "sixteen bytes or more");
         try (var collector = new Collector();
-                var program = new Program(directory)) {
+                var testbed = Checkout.processes(directory)) {
             String tracing = "trace.endpoint=" + (traces ? collector.endpoint() : "null");
-            var up = program.start(
-                    "up",
-                    "up",
-                    Program.MODEL.toString(),
-                    "--port",
-                    "0",
-                    "--listen-addr",
-                    "127.0.0.1",
-                    "--set",
-                    secret,
-                    "--set",
-                    "coordinator.nodes=3",
-                    "--set",
-                    "audit.hold=" + audits,
-                    "--set",
-                    tracing);
-            String code = JoinIT.code(up.awaitLine("sh1-"));
-            String bootstrap = up.awaitLine("listens on ").replaceFirst(".* on (.*)\\.", "$1");
-            program.start(
-                    "member",
-                    "join",
-                    code,
-                    "--port",
-                    "0",
-                    "--listen-addr",
-                    "127.0.0.1",
-                    "--set",
-                    secret,
-                    "--set",
-                    tracing);
-            String id = program.launch(
-                            "old",
-                            earlier.command(
-                                    "node",
-                                    "--config",
-                                    earlier.profile("node"),
-                                    "--bootstrap",
-                                    bootstrap,
-                                    "--set",
-                                    secret,
-                                    "--events"))
+            var up = testbed.on("up")
+                    .up(
+                            Checkout.MODEL.toString(),
+                            "--set",
+                            secret,
+                            "--set",
+                            "coordinator.nodes=3",
+                            "--set",
+                            "audit.hold=" + audits,
+                            "--set",
+                            tracing);
+            String code = up.firstInvitation();
+            String bootstrap = up.machine().awaitLine("listens on ").replaceFirst(".* on (.*)\\.", "$1");
+            testbed.on("member").join(code, "--set", secret, "--set", tracing);
+            String id = testbed.on("old")
+                    .launch(earlier.command(
+                            "node",
+                            "--config",
+                            earlier.profile("node"),
+                            "--bootstrap",
+                            bootstrap,
+                            "--set",
+                            secret,
+                            "--events"))
                     .awaitEvent("ready")
                     .path("id")
                     .asString();
-            String alone = program.run(
-                            "alone",
+            String alone = testbed.on("alone")
+                    .attempt(
                             "generate",
                             "--model",
-                            Program.MODEL.toString(),
+                            Checkout.MODEL.toString(),
                             "--prompt",
                             "Once upon a time number 0",
                             "--tokens",
@@ -105,7 +91,7 @@ final class EarlierVersionIT {
                     .json()
                     .path("text")
                     .asString();
-            try (var api = new Streams(JoinIT.api(up), 40)) {
+            try (var api = new Streams(up.api(), 40)) {
                 api.awaitSwarm(swarm -> Streams.in(swarm, "serving").size() == 3
                         && Streams.state(swarm, id).equals("serving"));
                 assertEquals(List.of(alone), api.begin(1).texts());
@@ -141,33 +127,33 @@ final class EarlierVersionIT {
     /** The stores keep the swarm, so no step needs a new invitation. Each layout is asked at the member's own port. */
     private void upgradeOneMachineAtATime(EarlierVersion version) throws Exception {
         Function<String[], List<String>> old = version::command;
-        Function<String[], List<String>> today = Program::command;
+        Function<String[], List<String>> today = Checkout::command;
         String code;
         List<String> expected;
-        try (var program = new Program(directory)) {
-            var up = machine(program, old, "up", Program.MODEL.toString());
-            code = JoinIT.code(up.awaitLine("sh1-"));
-            expected = askUnderAnOldOwner(machine(program, old, "join", code));
+        try (var testbed = Checkout.processes(directory)) {
+            var up = machine(testbed, old, "up", Checkout.MODEL.toString());
+            code = Computer.code(up.awaitLine("sh1-"));
+            expected = askUnderAnOldOwner(machine(testbed, old, "join", code));
         }
         // This comes first, since the migration of an owner's store has no way back.
-        try (var program = new Program(directory)) {
-            machine(program, old, "up").awaitLine("page and API");
-            assertEquals(expected, askUnderAnOldOwner(machine(program, today, "join")));
+        try (var testbed = Checkout.processes(directory)) {
+            machine(testbed, old, "up").awaitLine("page and API");
+            assertEquals(expected, askUnderAnOldOwner(machine(testbed, today, "join")));
         }
-        try (var program = new Program(directory)) {
-            machine(program, today, "up").awaitLine("page and API");
-            assertEquals(expected, ask(machine(program, old, "join")));
-            var late = program.launch(
-                    "late", old.apply(new String[] {"join", code, "--port", "0", "--listen-addr", "127.0.0.1"}));
+        try (var testbed = Checkout.processes(directory)) {
+            machine(testbed, today, "up").awaitLine("page and API");
+            assertEquals(expected, ask(machine(testbed, old, "join")));
+            var late = testbed.on("late")
+                    .launch(old.apply(new String[] {"join", code, "--port", "0", "--listen-addr", "127.0.0.1"}));
             assertTrue(late.awaitLine("page and API").startsWith("joined "), "an old invitation admits an old machine");
         }
-        try (var program = new Program(directory)) {
-            machine(program, today, "up").awaitLine("page and API");
-            assertEquals(expected, ask(machine(program, today, "join")));
+        try (var testbed = Checkout.processes(directory)) {
+            machine(testbed, today, "up").awaitLine("page and API");
+            assertEquals(expected, ask(machine(testbed, today, "join")));
         }
     }
 
-    private static Program.Running machine(Program program, Function<String[], List<String>> version, String... words) {
+    private static Run machine(Testbed testbed, Function<String[], List<String>> version, String... words) {
         // With two nodes, each answer passes both versions.
         var options = Stream.of(
                 "--port",
@@ -178,24 +164,24 @@ final class EarlierVersionIT {
                 "coordinator.warmUpSeconds=0",
                 "--set",
                 "coordinator.nodes=2");
-        return program.launch(
-                words[0], version.apply(Stream.concat(Stream.of(words), options).toArray(String[]::new)));
+        return testbed.on(words[0])
+                .launch(version.apply(Stream.concat(Stream.of(words), options).toArray(String[]::new)));
     }
 
-    private static List<String> ask(Program.Running member) throws Exception {
+    private static List<String> ask(Run member) throws Exception {
         return ask(member, swarm -> Streams.in(swarm, "serving").size() == 2);
     }
 
     /** Its coordinator begins with both nodes, but may then move all layers to the one that it has measured to be faster. */
-    private static List<String> askUnderAnOldOwner(Program.Running member) throws Exception {
+    private static List<String> askUnderAnOldOwner(Run member) throws Exception {
         return ask(member, swarm -> {
             int serving = Streams.in(swarm, "serving").size();
             return serving == 2 || serving == 1 && Streams.in(swarm, "standby").size() == 1;
         });
     }
 
-    private static List<String> ask(Program.Running member, Predicate<JsonNode> isReady) throws Exception {
-        try (var api = new Streams(JoinIT.api(member), 20)) {
+    private static List<String> ask(Run member, Predicate<JsonNode> isReady) throws Exception {
+        try (var api = new Streams(Computer.api(member), 20)) {
             api.awaitSwarm(isReady);
             api.awaitHealth();
             return api.begin(2).texts();

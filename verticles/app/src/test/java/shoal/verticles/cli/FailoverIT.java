@@ -29,6 +29,8 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.library.Options;
 import shoal.library.Shoal;
 import shoal.verticles.TinyModels;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** A household of three machines, whose coordinator sleeps, dies and returns. Clients ask their own machine, and never ask twice. */
@@ -67,61 +69,54 @@ final class FailoverIT {
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor();
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void begin() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory).withOptions("--log-level=info", "--set=coordinator.warmUpSeconds=0");
     }
 
     @AfterEach
     void end() {
-        program.close();
+        testbed.close();
         readers.shutdownNow();
         http.shutdownNow();
-    }
-
-    private Program.Running start(String name, String... words) {
-        var all = new ArrayList<>(List.of(words));
-        all.addAll(List.of("--name", name, "--port", "0", "--listen-addr", "127.0.0.1", "--log-level", "info"));
-        all.addAll(List.of("--set", "coordinator.warmUpSeconds=0"));
-        return program.start(name, all.toArray(String[]::new));
     }
 
     @Test
     @Tag("promise")
     void noAnswerBreaksWhicheverOtherMachineSleepsOrDies() throws Exception {
-        var kitchen = start("kitchen", "up", Program.MODEL.toString());
-        String code = JoinIT.code(kitchen.awaitLine("others join with:  shoal join sh1-"));
-        var attic = start("attic", "join", code);
-        var cellar = start("cellar", "join", code);
+        var kitchen = testbed.on("kitchen").up(Checkout.MODEL.toString());
+        String code = kitchen.firstInvitation();
+        var attic = testbed.on("attic").join(code);
+        var cellar = testbed.on("cellar").join(code);
         attic.awaitLog("stands by for ");
         cellar.awaitLog("stands by for ");
         List<String> expected = through(cellar, () -> {});
         assertFalse(
                 expected.stream().anyMatch(said -> said.isEmpty() || said.contains("\"error\"")), expected::toString);
 
-        assertEquals(expected, through(cellar, () -> attic.signal("STOP")), "a standby falls asleep");
+        assertEquals(expected, through(cellar, () -> attic.machine().signal("STOP")), "a standby falls asleep");
         kitchen.awaitLog("is lost: it has been silent");
-        assertEquals(expected, through(cellar, () -> attic.signal("CONT")), "it wakes up");
+        assertEquals(expected, through(cellar, () -> attic.machine().signal("CONT")), "it wakes up");
         assertEquals("kitchen", leader(attic));
 
-        assertEquals(expected, through(cellar, () -> kitchen.signal("STOP")), "the owner falls asleep");
+        assertEquals(expected, through(cellar, () -> kitchen.machine().signal("STOP")), "the owner falls asleep");
         String successor = leader(cellar);
-        assertEquals(expected, through(cellar, () -> kitchen.signal("CONT")), "it wakes up");
-        Program.await(() -> successor.equals(leader(kitchen)), kitchen::said);
+        assertEquals(expected, through(cellar, () -> kitchen.machine().signal("CONT")), "it wakes up");
+        Testbed.await(() -> successor.equals(leader(kitchen)), kitchen::said);
 
-        kitchen.kill();
-        var returned = start("kitchen", "up");
+        kitchen.crash();
+        var returned = testbed.on("kitchen").up();
         returned.awaitLog("stands by for ");
         assertEquals(successor, leader(returned));
-        Program.Running second = successor.equals("attic") ? attic : cellar;
-        Program.Running third = second == attic ? cellar : attic;
-        assertEquals(expected, through(returned, second::kill), "the successor dies");
+        Computer second = successor.equals("attic") ? attic : cellar;
+        Computer third = second == attic ? cellar : attic;
+        assertEquals(expected, through(returned, second::crash), "the successor dies");
         boolean ownerLeads = leader(returned).equals("kitchen");
         assertEquals(
                 expected,
-                through(ownerLeads ? third : returned, (ownerLeads ? returned : third)::kill),
+                through(ownerLeads ? third : returned, (ownerLeads ? returned : third)::crash),
                 "and the next");
     }
 
@@ -131,7 +126,7 @@ final class FailoverIT {
     void anAnswerAboutAnImageGoesOn() throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         TinyModels.writeSeeing(0, model);
-        var kitchen = start("kitchen", "up", model.toString(), Program.WITHOUT_DRAFTS);
+        var kitchen = testbed.on("kitchen").up(model.toString(), Checkout.WITHOUT_DRAFTS);
         var attic = standbyOf(kitchen);
         String body = """
         {"messages": [{"role": "user", "content": [{"type": "image_url", "image_url": "%s"},
@@ -142,7 +137,7 @@ final class FailoverIT {
         List<String> lines = post(attic, "/v1/chat/completions", body)
                 .peek(_ -> {
                     if (count.incrementAndGet() == 20) {
-                        kitchen.process.destroyForcibly();
+                        kitchen.machine().process.destroyForcibly();
                     }
                 })
                 .toList();
@@ -154,35 +149,32 @@ final class FailoverIT {
     @Tag("deep")
     @Tag("failover")
     void anEmbeddingThatASleeperWasAskedForComesFromItsSuccessor() throws Exception {
-        var kitchen = start(
-                "kitchen",
-                "up",
-                TinyModels.file("../embeddings/bert").normalize().toString());
+        var kitchen = testbed.on("kitchen")
+                .up(TinyModels.file("../embeddings/bert").normalize().toString());
         var attic = standbyOf(kitchen);
         String body = "{\"input\":[\"Once upon\",\"a time\"]}";
         List<String> expected = post(attic, "/v1/embeddings", body).toList();
         assertTrue(expected.toString().contains("\"embedding\":["), expected::toString);
-        kitchen.signal("STOP");
+        kitchen.machine().signal("STOP");
         assertEquals(
                 vectors(expected), vectors(post(attic, "/v1/embeddings", body).toList()));
         assertEquals("attic", leader(attic));
     }
 
     private static JsonNode vectors(List<String> lines) {
-        return Program.JSON.readTree(String.join("", lines)).path("data");
+        return Checkout.JSON.readTree(String.join("", lines)).path("data");
     }
 
-    private Program.Running standbyOf(Program.Running owner) throws Exception {
-        var member = start("attic", "join", JoinIT.code(owner.awaitLine("others join with:  shoal join sh1-")));
+    private Computer standbyOf(Computer owner) throws Exception {
+        var member = testbed.on("attic").join(owner.firstInvitation());
         member.awaitLog("stands by for ");
         member.awaitLine("the whole model is here");
         leader(member);
         return member;
     }
 
-    private Stream<String> post(Program.Running door, String path, String body) throws Exception {
-        HttpRequest request = HttpRequest.newBuilder(
-                        URI.create(JoinIT.api(door)).resolve(path))
+    private Stream<String> post(Computer door, String path, String body) throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(URI.create(door.api()).resolve(path))
                 .header("Content-Type", "application/json")
                 .POST(HttpRequest.BodyPublishers.ofString(body))
                 .build();
@@ -194,8 +186,8 @@ final class FailoverIT {
     }
 
     /** Asks in every way at once, and lets something happen as soon as the first answer is under way. */
-    private List<String> through(Program.Running door, Runnable event) throws Exception {
-        URI base = URI.create(JoinIT.api(door));
+    private List<String> through(Computer door, Runnable event) throws Exception {
+        URI base = URI.create(door.api());
         try (var api = new Streams(base.toString(), 1)) {
             api.awaitHealth();
         }
@@ -227,8 +219,8 @@ final class FailoverIT {
         return said;
     }
 
-    private static String leader(Program.Running asked) throws Exception {
-        try (var api = new Streams(JoinIT.api(asked), 1)) {
+    private static String leader(Computer asked) throws Exception {
+        try (var api = new Streams(asked.api(), 1)) {
             api.awaitHealth();
             return api.awaitSwarm(swarm -> swarm.path("ready").asBoolean())
                     .at("/coordinator/name")

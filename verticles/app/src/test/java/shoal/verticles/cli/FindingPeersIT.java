@@ -22,7 +22,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.verticles.lan.Namespaces;
+import shoal.verticles.lab.Namespaces;
+import shoal.verticles.lab.Run;
+import shoal.verticles.lab.TestNamespaces;
 
 /** Trackers, the Mainline DHT and uTP against unmodified programs, in a network that has no way out. */
 @Tag("deep")
@@ -40,7 +42,7 @@ final class FindingPeersIT {
     @BeforeEach
     void openNetwork() throws Exception {
         assumeTrue(Namespaces.succeeds("/usr/bin/python3 -c 'import libtorrent'"), "install python3-libtorrent");
-        network = new Namespaces("lab", "nowhere");
+        network = TestNamespaces.of("lab", "nowhere");
         network.cable("lab", HERE + "/24", "nowhere", "");
         network.run(
                 "lab",
@@ -61,46 +63,46 @@ final class FindingPeersIT {
         return Files.write(Files.createDirectories(directory.resolve("given")).resolve(name), bytes);
     }
 
-    private Namespaces.Program start(String... words) throws IOException {
+    private Run start(String... words) throws IOException {
         return network.start("lab", List.of(words));
     }
 
-    private Namespaces.Program shoal(String line) throws IOException {
+    private Run shoal(String line) throws IOException {
         return network.start(
                 "lab",
-                Stream.concat(Stream.of("env", "-C", directory.toString()), Program.command(line.split(" ")).stream())
+                Stream.concat(Stream.of("env", "-C", directory.toString()), Checkout.command(line.split(" ")).stream())
                         .toList());
     }
 
-    private Namespaces.Program libtorrent() throws IOException {
+    private Run libtorrent() throws IOException {
         return start(
                 "/usr/bin/python3",
-                Program.REPOSITORY
+                Checkout.REPOSITORY
                         .resolve("verticles/app/src/test/discovery/libtorrent_nodes.py")
                         .toString());
     }
 
-    private Namespaces.Program bittorrentTracker(String... words) throws Exception {
+    private Run bittorrentTracker(String... words) throws Exception {
         Stream<String> script = Stream.of(
                 BrowserPrograms.node(),
                 BrowserPrograms.SOURCES.resolve("tracker-programs.js").toString());
         return network.start("lab", Stream.concat(script, Stream.of(words)).toList());
     }
 
-    private static String order(Namespaces.Program libtorrent, String line) throws Exception {
-        libtorrent.process().getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
-        libtorrent.process().getOutputStream().flush();
-        return libtorrent.await(line.split(" ", -1)[0] + ": ").split(": ", 2)[1];
+    private static String order(Run libtorrent, String line) throws Exception {
+        libtorrent.process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
+        libtorrent.process.getOutputStream().flush();
+        return libtorrent.awaitNext(line.split(" ", -1)[0] + ": ").split(": ", 2)[1];
     }
 
     /** A line that has come or will come, since the log and standard output have no common order. */
-    private static String line(Namespaces.Program program, String text) throws InterruptedException {
+    private static String line(Run program, String text) throws InterruptedException {
         Optional<String> earlier =
                 program.output().lines().filter(line -> line.contains(text)).findFirst();
-        return earlier.isPresent() ? earlier.get() : program.await(text);
+        return earlier.isPresent() ? earlier.get() : program.awaitNext(text);
     }
 
-    private static String magnet(Namespaces.Program seeder) throws InterruptedException {
+    private static String magnet(Run seeder) throws InterruptedException {
         String line = line(seeder, "magnet:?");
         return line.substring(line.indexOf("magnet:?"));
     }
@@ -110,11 +112,8 @@ final class FindingPeersIT {
         return magnet.replaceAll("&(?!xt=)[^&]*", "");
     }
 
-    private static void awaitSuccess(Namespaces.Program program) throws InterruptedException {
-        assertTrue(
-                program.process().waitFor(120, TimeUnit.SECONDS)
-                        && program.process().exitValue() == 0,
-                program::output);
+    private static void awaitSuccess(Run program) throws InterruptedException {
+        assertTrue(program.process.waitFor(120, TimeUnit.SECONDS) && program.process.exitValue() == 0, program::output);
     }
 
     private void assertTaken(Path given, String folder) throws IOException {
@@ -124,18 +123,18 @@ final class FindingPeersIT {
     @Test
     void theTrackerSeedsToLibtorrentAndServesBittorrentTrackersClient() throws Exception {
         Path model = file("model.bin");
-        Namespaces.Program tracker = shoal("tracker " + model + " --listen-addr 0.0.0.0 --advertise-addr " + HERE
-                + " --config " + Program.REPOSITORY.resolve("config/tracker.json"));
-        Namespaces.Program client = libtorrent();
+        Run tracker = shoal("tracker " + model + " --listen-addr 0.0.0.0 --advertise-addr " + HERE + " --config "
+                + Checkout.REPOSITORY.resolve("config/tracker.json"));
+        Run client = libtorrent();
         order(client, "start 10.88.0.11 tcp");
         order(client, "encrypt 0");
-        tracker.await("tracker at ws://10.88.0.1:8081 and http://10.88.0.1:8081/announce");
+        tracker.awaitNext("tracker at ws://10.88.0.1:8081 and http://10.88.0.1:8081/announce");
         String magnet = magnet(tracker);
         assertFalse(tracker.output().contains("own="), tracker.output());
         order(client, "take 0 " + directory.resolve("taken") + " " + magnet);
         assertTaken(model, "taken");
         bittorrentTracker("client", "ws://10.88.0.1:8081", "http://10.88.0.1:8081/announce")
-                .await("met by both");
+                .awaitNext("met by both");
     }
 
     /** Debian's aria2 and Transmission read no hybrid, so they get the v1 torrent, which the rendezvous seeds beside it. */
@@ -145,10 +144,10 @@ final class FindingPeersIT {
                 Namespaces.succeeds("command -v aria2c && command -v transmission-cli"),
                 "install aria2 and transmission-cli");
         Path model = Files.copy(
-                Program.MODEL,
+                Checkout.MODEL,
                 Files.createDirectories(directory.resolve("given")).resolve("model.gguf"));
-        Namespaces.Program rendezvous = shoal("rendezvous --tracker --set tracker.host=0.0.0.0 --seed-dir "
-                + model.getParent() + " --config " + Program.REPOSITORY.resolve("config/rendezvous.json"));
+        Run rendezvous = shoal("rendezvous --tracker --set tracker.host=0.0.0.0 --seed-dir " + model.getParent()
+                + " --config " + Checkout.REPOSITORY.resolve("config/rendezvous.json"));
         Path torrent = directory.resolve("v1.torrent");
         awaitSuccess(shoal("torrent " + model + " --v1 --tracker http://10.88.0.1:8081/announce --out " + torrent));
         assertTrue(magnet(rendezvous).contains("tr=ws"));
@@ -159,7 +158,7 @@ final class FindingPeersIT {
                 "{\"dht-enabled\": false, \"lpd-enabled\": false, \"pex-enabled\": false, \"port-forwarding-enabled\": false}");
         Path done = Files.writeString(directory.resolve("done.sh"), "#!/bin/sh\necho whole\n");
         assertTrue(done.toFile().setExecutable(true));
-        Namespaces.Program transmission = start(
+        Run transmission = start(
                 "transmission-cli",
                 "-M",
                 "-g",
@@ -169,9 +168,9 @@ final class FindingPeersIT {
                 "-f",
                 done.toString(),
                 torrent.toString());
-        transmission.await("whole");
+        transmission.awaitNext("whole");
         assertTaken(model, "transmission");
-        transmission.process().destroyForcibly();
+        transmission.process.destroyForcibly();
 
         awaitSuccess(start(
                 "aria2c",
@@ -190,16 +189,16 @@ final class FindingPeersIT {
     void twoNodesMeetAtBittorrentTrackersServerThatStartsLate(String kind, String url) throws Exception {
         Path model = file("model.bin");
         String options = " --public --no-dht --tracker " + url;
-        Namespaces.Program seeder = shoal("seed " + model + options);
+        Run seeder = shoal("seed " + model + options);
         String magnet = bare(magnet(seeder));
         String trouble = line(seeder, "the tracker " + kind + "://10.88.0.1:6969 cannot be used");
-        Namespaces.Program tracker = bittorrentTracker("server", HERE, "6969");
-        tracker.await(kind + " start left=0");
-        Namespaces.Program taker = shoal("fetch " + magnet + " --out taken" + options);
+        Run tracker = bittorrentTracker("server", HERE, "6969");
+        tracker.awaitNext(kind + " start left=0");
+        Run taker = shoal("fetch " + magnet + " --out taken" + options);
         awaitSuccess(taker);
         assertTaken(model, "taken");
-        tracker.await(kind + " complete");
-        tracker.await(kind + " stop");
+        tracker.awaitNext(kind + " complete");
+        tracker.awaitNext(kind + " stop");
         assertEquals(
                 List.of(trouble),
                 seeder.output()
@@ -223,18 +222,18 @@ final class FindingPeersIT {
     private void exchangeByDhtAndUtp(String addresses, String listenAddress) throws Exception {
         String router = String.format(Locale.ROOT, addresses, 11) + ":6881";
         String options = " --public --set torrent.dhtRouters=" + router;
-        Namespaces.Program others = libtorrent();
+        Run others = libtorrent();
         for (int host = 11; host <= 14; host++) {
             order(others, "start " + String.format(Locale.ROOT, addresses, host) + " utp " + router);
         }
         Path theirs = file("theirs.bin");
         String link = bare(order(others, "seed 2 " + theirs));
-        Namespaces.Program taker = shoal("fetch " + link + " --out taken --json" + options);
+        Run taker = shoal("fetch " + link + " --out taken --json" + options);
         awaitSuccess(taker);
         assertTaken(theirs, "taken");
 
         Path ours = file("ours.bin");
-        Namespaces.Program seeder = shoal("seed " + ours + " --listen-addr " + listenAddress + options);
+        Run seeder = shoal("seed " + ours + " --listen-addr " + listenAddress + options);
         String seconds = order(others, "take 3 " + directory.resolve("taken") + " " + bare(magnet(seeder)));
         assertTaken(ours, "taken");
         if (System.getProperty("shoal.megabytes") != null) {
@@ -249,7 +248,7 @@ final class FindingPeersIT {
     void libtorrentStoresItemsAtShoalsNode() throws Exception {
         magnet(shoal("seed " + file("model.bin") + " --public --torrent-port 6881 --listen-addr " + HERE
                 + " --set torrent.dhtRouters="));
-        Namespaces.Program others = libtorrent();
+        Run others = libtorrent();
         order(others, "start 10.88.0.11 tcp " + HERE + ":6881");
         String target = order(others, "put 0 greetings");
         assertEquals("False", order(others, "stop 0"));

@@ -28,6 +28,9 @@ import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -46,48 +49,48 @@ class GgmlIT {
     @TempDir
     private Path directory;
 
-    private Program program;
-    private Path model = Program.MODEL;
+    private Testbed testbed;
+    private Path model = Checkout.MODEL;
 
     @BeforeEach
     void open() {
         assumeTrue(Files.isDirectory(GGML), "ggml is missing; .ci/install.sh ggml installs it");
-        program = new Program(directory);
-        program.environment(GgmlFiles.VARIABLE, GGML.toString());
+        testbed = Checkout.processes(directory).withOptions("--log-level=info", "--set=compute.threads=1");
+        testbed.variable(GgmlFiles.VARIABLE, GGML.toString());
         forgetTrials();
     }
 
     @AfterEach
     void close() {
-        if (program != null) {
-            program.close();
+        if (testbed != null) {
+            testbed.close();
         }
     }
 
     private void forgetTrials() {
-        program.environment(
+        testbed.variable(
                 "XDG_CACHE_HOME",
-                directory.resolve("cache" + program.running().size()).toString());
+                directory.resolve("cache" + testbed.running().size()).toString());
     }
 
     @ParameterizedTest
     @ValueSource(strings = {PublishedModels.SMOL + ":Q8_0", "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0"})
     void aTrainedModelCountsOnThroughAKill(String name) throws Exception {
         PublishedModels.require(name);
-        var desk = machine(
-                "desk",
-                "ggml:CPU",
-                "up",
-                Models.resolve(name, Environment.ofProcess()).toString(),
-                "--set=coordinator.nodes=2",
-                Program.WITHOUT_DRAFTS);
-        var laptop = machine(
-                "laptop",
-                "ggml:CPU",
-                "join",
-                JoinIT.code(desk.awaitLine("others join with:  shoal join sh1-")),
-                "--no-standby");
-        try (var api = new Streams(JoinIT.api(desk), name.contains("granite") ? 60 : 120).about(COUNT)) {
+        var desk = testbed.on("desk")
+                .up(
+                        Models.resolve(name, Environment.ofProcess()).toString(),
+                        "--set=coordinator.nodes=2",
+                        Checkout.WITHOUT_DRAFTS,
+                        "--set=compute.device=ggml:CPU")
+                .machine();
+        var laptop = testbed.on("laptop")
+                .join(
+                        Computer.code(desk.awaitLine("others join with:  shoal join sh1-")),
+                        "--no-standby",
+                        "--set=compute.device=ggml:CPU")
+                .machine();
+        try (var api = new Streams(Computer.api(desk), name.contains("granite") ? 60 : 120).about(COUNT)) {
             api.awaitSwarm(swarm -> Streams.in(swarm, "serving").size() == 2);
             Streams.UnderWay answer = api.begin(1);
             answer.awaitAll();
@@ -98,13 +101,13 @@ class GgmlIT {
 
     @Test
     void theCpuPagesExpertsBesideADevice() throws Exception {
-        var alone = machine(
-                "alone",
-                "ggml:CPU",
-                "up",
-                Program.MODEL.resolveSibling("stories-moe-q4_0.gguf").toString(),
-                "--set=compute.expertBytes=600000");
-        try (var api = new Streams(JoinIT.api(alone), 8)) {
+        var alone = testbed.on("alone")
+                .up(
+                        Checkout.MODEL.resolveSibling("stories-moe-q4_0.gguf").toString(),
+                        "--set=compute.expertBytes=600000",
+                        "--set=compute.device=ggml:CPU")
+                .machine();
+        try (var api = new Streams(Computer.api(alone), 8)) {
             api.awaitHealth();
             assertFalse(api.begin(1).texts().getFirst().isEmpty());
             alone.awaitLog("of experts stay in memory");
@@ -123,24 +126,24 @@ class GgmlIT {
                 List.of("ollama", "libggml-base.so", "libggml-cpu.so", "libggml-cuda.so", "../ggml/llama-server")) {
             Files.createFile(broken.resolve(file));
         }
-        program.environment(GgmlFiles.VARIABLE, "");
-        program.environment("PATH", broken + ":" + directory.resolve("ggml") + ":" + System.getenv("PATH"));
-        var desk = machine(
-                "desk",
-                TWIN,
-                "up",
-                Models.resolve(PublishedModels.SMOL + ":Q8_0", Environment.ofProcess())
-                        .toString(),
-                "--set=coordinator.placedFor=0",
-                Program.WITHOUT_DRAFTS);
-        try (var api = new Streams(JoinIT.api(desk), 40).about(COUNT)) {
+        testbed.variable(GgmlFiles.VARIABLE, "");
+        testbed.variable("PATH", broken + ":" + directory.resolve("ggml") + ":" + System.getenv("PATH"));
+        var desk = testbed.on("desk")
+                .up(
+                        Models.resolve(PublishedModels.SMOL + ":Q8_0", Environment.ofProcess())
+                                .toString(),
+                        "--set=coordinator.placedFor=0",
+                        Checkout.WITHOUT_DRAFTS,
+                        "--set=compute.device=" + TWIN)
+                .machine();
+        try (var api = new Streams(Computer.api(desk), 40).about(COUNT)) {
             api.awaitHealth();
-            machine(
-                    "laptop",
-                    "cpu",
-                    "join",
-                    JoinIT.code(desk.awaitLine("others join with:  shoal join sh1-")),
-                    "--no-standby");
+            testbed.on("laptop")
+                    .join(
+                            Computer.code(desk.awaitLine("others join with:  shoal join sh1-")),
+                            "--no-standby",
+                            "--set=compute.device=cpu")
+                    .machine();
             JsonNode nodes = api.awaitSwarm(
                             swarm -> Streams.in(swarm, "serving").size() == 2)
                     .path("nodes");
@@ -151,11 +154,11 @@ class GgmlIT {
             desk.awaitLog("layers on the CPU, while others fill " + TWIN);
             assertTrue(api.begin(1).texts().getFirst().startsWith(" 13, 14, 15, 16, 17, 18, 19, 20,"));
             desk.awaitLog(TWIN + " now has all of a stage's");
-            Program.Running status = program.run("status", "status", "--store=" + directory.resolve("stores/desk"));
+            Run status = testbed.on("desk").attempt("status");
             assertTrue(status.out().matches("(?si).*desk +serving[^\\n]* on " + TWIN + ".*"), status::said);
 
-            URL running = URI.create(JoinIT.api(desk)).resolve("/api/ps").toURL();
-            Program.await(
+            URL running = URI.create(Computer.api(desk)).resolve("/api/ps").toURL();
+            Testbed.await(
                     () -> {
                         try (InputStream in = running.openStream()) {
                             JsonNode model = JsonMapper.shared().readTree(in).at("/models/0");
@@ -167,7 +170,7 @@ class GgmlIT {
         }
     }
 
-    private static void assertCountsOn(Streams.Told told, Program.Running machine) {
+    private static void assertCountsOn(Streams.Told told, Run machine) {
         assertTrue(
                 IntStream.range(13, 100)
                                 .mapToObj(number -> " " + number + ",")
@@ -196,7 +199,7 @@ class GgmlIT {
 
         Path report = directory.resolve("report.json");
         assertEquals(0, doctor("--report=" + report));
-        JsonNode models = Program.JSON.readTree(report).at("/devices/0/models");
+        JsonNode models = Checkout.JSON.readTree(report).at("/devices/0/models");
         assertTrue(
                 models.size() > 50
                         && models.valueStream().allMatch(each -> each.asString().startsWith("ok")),
@@ -218,15 +221,15 @@ class GgmlIT {
         assertAnswers(generate("cpu").out(), "vanishes", "its driver reported an error. The CPU computes");
 
         PublishedModels.require(PublishedModels.SMOL + ":Q8_0");
-        var alone = machine(
-                "alone",
-                TWIN,
-                "up",
-                Models.resolve(PublishedModels.SMOL + ":Q8_0", Environment.ofProcess())
-                        .toString(),
-                Program.WITHOUT_DRAFTS);
-        try (var api = new Streams(JoinIT.api(alone), 100).about(COUNT);
-                var brief = new Streams(JoinIT.api(alone), 4).about(COUNT)) {
+        var alone = testbed.on("alone")
+                .up(
+                        Models.resolve(PublishedModels.SMOL + ":Q8_0", Environment.ofProcess())
+                                .toString(),
+                        Checkout.WITHOUT_DRAFTS,
+                        "--set=compute.device=" + TWIN)
+                .machine();
+        try (var api = new Streams(Computer.api(alone), 100).about(COUNT);
+                var brief = new Streams(Computer.api(alone), 4).about(COUNT)) {
             api.awaitHealth();
             // It also leaves a prefix in the cache, which is lost with the device.
             assertFalse(
@@ -242,35 +245,36 @@ class GgmlIT {
     private int doctor(String... more) {
         var words =
                 Stream.of("doctor", "--store=store", "--set=compute.threads=1", "--set=compute.memoryBytes=4000000000");
-        return program.run("doctor", Stream.concat(words, Stream.of(more)).toArray(String[]::new))
+        return testbed.on("doctor")
+                .attempt(Stream.concat(words, Stream.of(more)).toArray(String[]::new))
                 .awaitExit();
     }
 
     private void assertAnswers(String text, String fault, String message) throws IOException {
         Path file = Files.createFile(directory.resolve(fault));
-        Program.Running run = generate(TWIN);
+        Run run = generate(TWIN);
         assertTrue(run.said().contains(message), run::said);
         assertEquals(text, run.out());
         Files.deleteIfExists(file);
     }
 
-    private Program.Running generate(String device) {
-        Program.Running run = tryToGenerate(device);
+    private Run generate(String device) {
+        Run run = tryToGenerate(device);
         assertEquals(0, run.awaitExit(), run::said);
         return run;
     }
 
-    private Program.Running tryToGenerate(String device) {
-        return program.run(
-                "generate",
-                "generate",
-                "--prompt=Once upon a time",
-                "--model=" + model,
-                "--temperature=0",
-                "--tokens=8",
-                "--no-draft",
-                "--threads=1",
-                "--device=" + device);
+    private Run tryToGenerate(String device) {
+        return testbed.on("generate")
+                .attempt(
+                        "generate",
+                        "--prompt=Once upon a time",
+                        "--model=" + model,
+                        "--temperature=0",
+                        "--tokens=8",
+                        "--no-draft",
+                        "--threads=1",
+                        "--device=" + device);
     }
 
     /** Its GPU is ggml's CPU back end under another name. */
@@ -279,9 +283,8 @@ class GgmlIT {
         try (InputStream source = GgmlIT.class.getResourceAsStream("/ggml/faulty.cpp")) {
             Files.copy(source, folder.resolve("faulty.cpp"));
         }
-        Program.Running compiler = program.launch(
-                "ggml",
-                List.of(
+        Run compiler = testbed.on("ggml")
+                .launch(List.of(
                         "c++",
                         "-shared",
                         "-fPIC",
@@ -297,22 +300,6 @@ class GgmlIT {
             Files.createSymbolicLink(
                     folder.resolve("libggml-" + backend + ".so"), GGML.resolve("libggml-cpu-haswell.so"));
         }
-        program.environment(GgmlFiles.VARIABLE, folder.toString());
-    }
-
-    private Program.Running machine(String name, String device, String... words) {
-        return program.start(
-                name,
-                Stream.concat(
-                                Stream.of(words),
-                                Stream.of(
-                                        "--store=" + directory.resolve("stores").resolve(name),
-                                        "--name=" + name,
-                                        "--port=0",
-                                        "--listen-addr=127.0.0.1",
-                                        "--log-level=info",
-                                        "--set=compute.threads=1",
-                                        "--set=compute.device=" + device))
-                        .toArray(String[]::new));
+        testbed.variable(GgmlFiles.VARIABLE, folder.toString());
     }
 }

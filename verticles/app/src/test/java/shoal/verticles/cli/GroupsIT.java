@@ -25,6 +25,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** Members of a group are killed and frozen in the middle of answers, and packets are lost. No answer changes. */
@@ -37,25 +39,25 @@ final class GroupsIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
     private String bootstrap = "";
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
-    private Program.Running node(String name) {
-        return program.role(
-                name, "node", "--port", "0", "--bootstrap", bootstrap, "--set", "compute.threads=1", "--device", "cpu");
+    private Run node(String name) {
+        return testbed.on(name)
+                .role("node", "--port", "0", "--bootstrap", bootstrap, "--set", "compute.threads=1", "--device", "cpu");
     }
 
-    private static String id(Program.Running node) {
+    private static String id(Run node) {
         return node.awaitEvent("ready").path("id").asString();
     }
 
@@ -75,7 +77,7 @@ final class GroupsIT {
         }
     }
 
-    private static void signal(String name, Program.Running process) {
+    private static void signal(String name, Run process) {
         try {
             new ProcessBuilder("kill", "-" + name, String.valueOf(process.process.pid()))
                     .start()
@@ -89,20 +91,14 @@ final class GroupsIT {
     @Test
     void answersOutliveHelpersAndTheLeader() throws Exception {
         var random = new Random(RunSeed.of(GroupsIT.class));
-        Path seeds = program.seeds(Program.MODEL, 1);
-        bootstrap = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString())
+        Path seeds = Checkout.seeds(testbed, Checkout.MODEL, 1);
+        bootstrap = testbed.on("rendezvous")
+                .role("rendezvous", "--port", "0", "--seed-dir", seeds.toString())
                 .awaitReady()
                 .toString();
-        var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "coordinator.groups=always");
-        Program.Running survivor = node("first");
+        var coordinator = testbed.on("coordinator")
+                .role("coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.groups=always");
+        Run survivor = node("first");
         coordinator.awaitEvent("swarm_ready");
         Endpoint door = coordinator.awaitReady();
         List<Integer> alone = ask(door, () -> {});
@@ -134,11 +130,10 @@ final class GroupsIT {
         }
     }
 
-    private record Group(Program.Running leader, Program.Running helper) {}
+    private record Group(Run leader, Run helper) {}
 
     /** Waits until two nodes have given the right answer together. The layers move to the newcomer if it has measured itself faster. */
-    private static Group form(
-            Streams api, Endpoint door, List<Integer> right, Program.Running present, Program.Running newcomer)
+    private static Group form(Streams api, Endpoint door, List<Integer> right, Run present, Run newcomer)
             throws Exception {
         Set<String> both = Set.of(id(present), id(newcomer));
         Predicate<JsonNode> together = swarm -> Set.copyOf(linked(swarm)).equals(both);
@@ -177,8 +172,8 @@ final class GroupsIT {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(Relaunch.FLAGS);
         command.addAll(List.of(
-                "-cp", System.getProperty("java.class.path"), LossyGroup.class.getName(), Program.MODEL.toString()));
-        Program.Running run = program.launch("lossy", command);
+                "-cp", System.getProperty("java.class.path"), LossyGroup.class.getName(), Checkout.MODEL.toString()));
+        Run run = testbed.on("lossy").launch(command);
         assertEquals(0, run.awaitExit(), run::said);
         assertTrue(run.out().contains("same bits: true, linked: true"), run::said);
         assertFalse(run.out().contains("packets 0 "), run::said);

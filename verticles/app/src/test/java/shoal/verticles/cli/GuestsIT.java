@@ -26,7 +26,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.Run;
+import shoal.verticles.lab.UdpPath;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** Machines freeze, rest, leave and come, and ways between them become slow or break, while answers are under way, and no answer notices. */
@@ -38,26 +41,26 @@ final class GuestsIT {
     @TempDir
     private Path directory;
 
-    private Program program;
-    private final Map<String, Program.Running> nodes = new HashMap<>();
+    private Testbed testbed;
+    private final Map<String, Run> nodes = new HashMap<>();
     private final Map<String, UdpPath> paths = new HashMap<>();
-    private Program.Running coordinator;
+    private Run coordinator;
     private String bootstrap;
     private final long seed = RunSeed.of(getClass());
     private final Random random = new Random(seed);
 
     @BeforeEach
     void start() throws SocketException {
-        program = new Program(directory);
-        Path seeds = program.seeds(Program.MODEL, 2);
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
+        testbed = Checkout.processes(directory);
+        Path seeds = Checkout.seeds(testbed, Checkout.MODEL, 2);
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         bootstrap = rendezvous.awaitReady().toString();
-        coordinator = program.role(
-                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=3");
+        coordinator = testbed.on("coordinator")
+                .role("coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=3");
         for (int i = 0; i < 3; i++) {
             startBehindPath(i);
         }
-        program.running().stream().filter(each -> each.name.startsWith("node")).forEach(this::know);
+        testbed.running().stream().filter(each -> each.name.startsWith("node")).forEach(this::know);
         coordinator.awaitEvent("swarm_ready");
     }
 
@@ -67,27 +70,27 @@ final class GuestsIT {
         try (var free = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             port = free.getLocalPort();
         }
-        var path = new UdpPath(new Endpoint("127.0.0.1", port), UdpPath.Conditions.of(0, 0), number);
+        var path = new UdpPath(new Endpoint("127.0.0.1", port), Conditions.of(0, 0), number);
         String name = "node" + number;
         paths.put(name, path);
-        program.role(
-                name,
-                "node",
-                "--port",
-                String.valueOf(port),
-                "--set",
-                "quic.advertise=" + path.entrance(),
-                "--bootstrap",
-                bootstrap);
+        testbed.on(name)
+                .role(
+                        "node",
+                        "--port",
+                        String.valueOf(port),
+                        "--set",
+                        "quic.advertise=" + path.entrance(),
+                        "--bootstrap",
+                        bootstrap);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
         paths.values().forEach(UdpPath::close);
     }
 
-    private void know(Program.Running node) {
+    private void know(Run node) {
         nodes.put(node.awaitEvent("ready").path("id").asString(), node);
     }
 
@@ -116,10 +119,10 @@ final class GuestsIT {
     private void slowDown(Streams streams, List<String> undisturbed) throws Exception {
         Streams.UnderWay answers = streams.begin(STREAMS);
         answers.awaitAll();
-        paths.values().forEach(path -> path.become(UdpPath.Conditions.of(0.01, 20)));
+        paths.values().forEach(path -> path.become(Conditions.of(0.01, 20)));
         assertEquals(undisturbed, answers.texts(), () -> "slow ways, seed " + seed + "\n" + coordinator.said());
         assertEquals(undisturbed, streams.begin(STREAMS).texts(), () -> "still slow, seed " + seed);
-        paths.values().forEach(path -> path.become(UdpPath.Conditions.of(0, 0)));
+        paths.values().forEach(path -> path.become(Conditions.of(0, 0)));
     }
 
     /** Two stages do not reach each other any more, though the coordinator reaches both. */
@@ -129,8 +132,8 @@ final class GuestsIT {
         answers.awaitAll();
         List<String> serving = Streams.in(streams.swarm(), "serving");
         assertEquals(2, serving.size(), "seed " + seed);
-        Program.Running one = nodes.get(serving.getFirst());
-        Program.Running other = nodes.get(serving.getLast());
+        Run one = nodes.get(serving.getFirst());
+        Run other = nodes.get(serving.getLast());
         UdpPath toOne = Objects.requireNonNull(paths.get(one.name));
         UdpPath toOther = Objects.requireNonNull(paths.get(other.name));
         toOne.cut(new UdpSockets(other.process.pid())::has);
@@ -147,9 +150,9 @@ final class GuestsIT {
     private void loseTheRendezvous(Streams streams, List<String> undisturbed) throws Exception {
         Streams.UnderWay answers = streams.begin(STREAMS);
         answers.awaitAll();
-        program.running().stream()
+        testbed.running().stream()
                 .filter(each -> each.name.equals("rendezvous"))
-                .forEach(Program.Running::kill);
+                .forEach(Run::kill);
         assertEquals(undisturbed, answers.texts(), () -> "no rendezvous, seed " + seed + "\n" + coordinator.said());
         assertEquals(undisturbed, streams.begin(STREAMS).texts(), "without a rendezvous, seed " + seed);
         assertTrue(streams.swarm().path("ready").asBoolean(), "seed " + seed);
@@ -177,7 +180,7 @@ final class GuestsIT {
         answers.awaitAll();
         String resting = serving(streams);
         Path store = nodes.get(resting).home.resolve("models_cache");
-        var pause = program.run("pause", "pause", "--store", store.toString(), "--json");
+        var pause = testbed.on("pause").attempt("pause", "--store", store.toString(), "--json");
         assertEquals(0, pause.awaitExit(), pause::said);
         assertTrue(pause.json().path("handed_over").asBoolean(), pause::said);
         assertEquals("resting", Streams.state(streams.swarm(), resting), "seed " + seed);
@@ -185,7 +188,7 @@ final class GuestsIT {
         for (Streams.Told told : streams.begin(2).told()) {
             assertFalse(told.last().path("shoal").toString().contains(resting), "it rests, seed " + seed);
         }
-        var resume = program.run("resume", "resume", "--store", store.toString());
+        var resume = testbed.on("resume").attempt("resume", "--store", store.toString());
         assertEquals(0, resume.awaitExit(), resume::said);
         awaitSwarm(streams, swarm -> takesWork(swarm, resting));
     }
@@ -194,7 +197,7 @@ final class GuestsIT {
         Streams.UnderWay answers = streams.begin(STREAMS);
         answers.awaitAll();
         String leaving = serving(streams);
-        Program.Running node = nodes.remove(leaving);
+        Run node = nodes.remove(leaving);
         node.process.destroy();
         node.awaitExit();
         assertTrue(node.errors().stream().noneMatch(line -> line.contains("without handing over")), node::said);
@@ -203,7 +206,7 @@ final class GuestsIT {
     }
 
     private void join(Streams streams) throws Exception {
-        var node = program.role("joins", "node", "--port", "0", "--bootstrap", bootstrap);
+        var node = testbed.on("joins").role("node", "--port", "0", "--bootstrap", bootstrap);
         know(node);
         String id = node.awaitEvent("ready").path("id").asString();
         awaitSwarm(streams, swarm -> takesWork(swarm, id));

@@ -19,6 +19,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
 
 /** Two homes behind routers and a public relay, in network namespaces, with a published model. */
 @Tag("deep")
@@ -32,30 +35,29 @@ final class HomesIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
     private String lab;
 
     @BeforeEach
     void begin() throws IOException {
-        program = new Program(directory);
-        program.environment("LAB", LAB);
+        testbed = Checkout.processes(directory);
+        testbed.variable("LAB", LAB);
         lab = Path.of(
                         System.getenv()
                                 .getOrDefault(
                                         "SHOAL_SHARED",
-                                        Program.REPOSITORY
+                                        Checkout.REPOSITORY
                                                 .resolveSibling("shared")
                                                 .toString()),
                         "probes/nat/lab.sh")
                 .toString();
         assumeTrue(Files.exists(Path.of(lab)), lab + " is missing");
         assumeTrue(
-                program.launch(
-                                        "lab",
-                                        List.of(
-                                                "sh",
-                                                "-c",
-                                                "command -v nft conntrack curl && ip netns add $LAB && ip netns del $LAB"))
+                testbed.on("lab")
+                                .launch(List.of(
+                                        "sh",
+                                        "-c",
+                                        "command -v nft conntrack curl && ip netns add $LAB && ip netns del $LAB"))
                                 .awaitExit()
                         == 0,
                 "needs root, iproute2, nftables, conntrack and curl");
@@ -64,20 +66,19 @@ final class HomesIT {
 
     @AfterEach
     void end() {
-        program.close();
+        testbed.close();
         if (Files.exists(Path.of(lab))) {
-            program.launch("lab", List.of("bash", lab, "down")).awaitExit();
+            testbed.on("lab").launch(List.of("bash", lab, "down")).awaitExit();
         }
     }
 
-    private Program.Running on(String host, List<String> command) {
-        return program.launch(
-                host,
-                Stream.concat(Stream.of("ip", "netns", "exec", LAB + "-" + host), command.stream())
+    private Run on(String host, List<String> command) {
+        return testbed.on(host)
+                .launch(Stream.concat(Stream.of("ip", "netns", "exec", LAB + "-" + host), command.stream())
                         .toList());
     }
 
-    private Program.Running ask() {
+    private Run ask() {
         return on(
                 "hb",
                 List.of(
@@ -92,7 +93,7 @@ final class HomesIT {
                         "http://127.0.0.1:8080/v1/completions"));
     }
 
-    private static String text(Program.Running answer) {
+    private static String text(Run answer) {
         answer.awaitExit();
         assertTrue(answer.out().contains("data: [DONE]") && !answer.out().contains("\"error\""), answer.said());
         return Streams.chunks(answer.out().lines().toList()).stream()
@@ -105,11 +106,13 @@ final class HomesIT {
     void aRouterThatForgetsCostsNoToken(String first, String second, String way) throws Exception {
         assertEquals(
                 0,
-                program.launch("lab", List.of("bash", lab, "up", first, second)).awaitExit());
-        on("pub", Program.command("rendezvous", "--listen-addr", "0.0.0.0")).awaitLog("listens on");
+                testbed.on("lab")
+                        .launch(List.of("bash", lab, "up", first, second))
+                        .awaitExit());
+        on("pub", Checkout.command("rendezvous", "--listen-addr", "0.0.0.0")).awaitLog("listens on");
         var up = on(
                 "ha",
-                Program.command(
+                Checkout.command(
                         "up",
                         Models.resolve(PublishedModels.SMOL, Environment.ofProcess())
                                 .toString(),
@@ -119,11 +122,11 @@ final class HomesIT {
                         "kitchen",
                         "--set",
                         "coordinator.nodes=2"));
-        on("hb", Program.command("join", JoinIT.code(up.awaitLine("sh1-")), "--name", "attic"))
+        on("hb", Checkout.command("join", Computer.code(up.awaitLine("sh1-")), "--name", "attic"))
                 .awaitLine("joined \"kitchen\"");
         up.awaitLine("attic (layers ");
         String expected = text(ask());
-        var status = on("hb", Program.command("status"));
+        var status = on("hb", Checkout.command("status"));
         assertTrue(status.awaitLine("attic – kitchen").contains(way), status.said());
 
         for (String router : List.of("ra", "rb")) {

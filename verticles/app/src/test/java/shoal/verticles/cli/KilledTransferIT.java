@@ -294,13 +294,13 @@ class KilledTransferIT {
     private Process shoal(String... arguments) throws IOException {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(Relaunch.flags(Program.JAR, arguments));
+        command.addAll(Relaunch.flags(Checkout.JAR, arguments));
         command.addAll(List.of(
                 "-Xmx256m",
                 "-Dshoal.relaunched=true",
                 "-Djava.io.tmpdir=" + Files.createDirectories(directory.resolve("temporary")),
                 "-jar",
-                Program.JAR.toString()));
+                Checkout.JAR.toString()));
         command.addAll(List.of(arguments));
         Path errors = directory.resolve("errors" + processes.size());
         var builder = new ProcessBuilder(command);

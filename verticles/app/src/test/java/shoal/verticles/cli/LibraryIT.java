@@ -27,6 +27,7 @@ import shoal.library.Shoal;
 import shoal.library.ShoalException.Reason;
 import shoal.library.TestModels;
 import shoal.library.Tool;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** The library gives the same answers from a file and from a swarm that {@code shoal up} serves. */
@@ -53,12 +54,12 @@ final class LibraryIT {
     }
 
     /** Starts a swarm that needs the key, and returns its address. */
-    private static String up(Program program, Path directory, Path... models) throws IOException {
+    private static String up(Testbed testbed, Path directory, Path... models) throws IOException {
         Path key = Files.writeString(directory.resolve("key"), KEY + "\n");
         var arguments = new ArrayList<>(List.of("up", "--port", "0", "--store", "store", "--listen-addr", "127.0.0.1"));
         arguments.addAll(List.of("--set", "quic.port=0", "--set", "compute.device=cpu", "--set", "api.keyFile=" + key));
         Stream.of(models).map(Path::toString).forEach(arguments::add);
-        var up = program.start("up", arguments.toArray(String[]::new));
+        var up = testbed.on("up").start(arguments.toArray(String[]::new));
         for (Path model : models) {
             up.awaitLine(model.getFileName() + " is ready on ");
         }
@@ -88,8 +89,8 @@ final class LibraryIT {
         Path stories = TestModels.recommending(directory);
         Path scripted = ScriptedModel.writeInto(directory).resolve(ScriptedModel.NAME + ".gguf");
         Path embedder = TestModels.embedder(directory);
-        try (var program = new Program(directory)) {
-            String address = up(program, directory, stories, scripted, embedder);
+        try (var testbed = Checkout.processes(directory)) {
+            String address = up(testbed, directory, stories, scripted, embedder);
             assertFails(Reason.UNAUTHORIZED, "needs an API key", () -> Shoal.connect(address));
             try (Shoal swarm = connect(address, Path.of("absent"))) {
                 assertFails(Reason.NO_MODEL, "recommending", () -> swarm.chat("Hello"));
@@ -97,8 +98,8 @@ final class LibraryIT {
             try (Shoal local = TestModels.open(stories);
                     Shoal swarm = connect(address, stories)) {
                 Options seeded = Options.DEFAULT.seed(7).maxTokens(20);
-                JsonNode generated = program.run(
-                                "generate",
+                JsonNode generated = testbed.on("generate")
+                        .attempt(
                                 "generate",
                                 "--model",
                                 stories.toString(),

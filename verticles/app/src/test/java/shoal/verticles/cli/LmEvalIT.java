@@ -19,7 +19,7 @@ import tools.jackson.databind.JsonNode;
 @Tag("deep")
 @Tag("lm-eval")
 final class LmEvalIT {
-    private static final Path TASK = Program.REPOSITORY.resolve("verticles/app/src/test/lm-eval");
+    private static final Path TASK = Checkout.REPOSITORY.resolve("verticles/app/src/test/lm-eval");
 
     /** Of a choice's log probability. The nodes keep keys and values in F16, and transformers in F32. */
     private static final double TOLERANCE = 0.02;
@@ -33,14 +33,14 @@ final class LmEvalIT {
         Path python = python();
         String hubModel = PublishedModels.SMOL.substring("hf.co/".length());
         Path results = directory.resolve("results.json");
-        try (var program = new Program(directory)) {
-            Path seeds = program.seeds(Models.resolve(PublishedModels.SMOL, Environment.ofProcess()), 2);
-            var rendezvous = program.role("rendezvous", "rendezvous", "--port=0", "--seed-dir=" + seeds);
+        try (var testbed = Checkout.processes(directory)) {
+            Path seeds = Checkout.seeds(testbed, Models.resolve(PublishedModels.SMOL, Environment.ofProcess()), 2);
+            var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port=0", "--seed-dir=" + seeds);
             String joining = "--bootstrap=" + rendezvous.awaitReady();
             var coordinator =
-                    program.role("coordinator", "coordinator", "--port=0", joining, "--set=coordinator.nodes=2");
+                    testbed.on("coordinator").role("coordinator", "--port=0", joining, "--set=coordinator.nodes=2");
             for (int shard = 0; shard < 2; shard++) {
-                program.role("node" + shard, "node", joining, "--shard-id=" + shard);
+                testbed.on("node" + shard).role("node", joining, "--shard-id=" + shard);
             }
             run(
                     python,
@@ -52,8 +52,8 @@ final class LmEvalIT {
         }
         Path reference = directory.resolve("transformers.json");
         run(python, TASK.resolve("score.py"), hubModel, reference);
-        JsonNode ours = Program.JSON.readTree(results);
-        JsonNode theirs = Program.JSON.readTree(reference);
+        JsonNode ours = Checkout.JSON.readTree(results);
+        JsonNode theirs = Checkout.JSON.readTree(reference);
         for (String result : new String[] {"acc", "acc_norm", "greedy"}) {
             assertEquals(theirs.required(result), ours.required(result), result);
         }

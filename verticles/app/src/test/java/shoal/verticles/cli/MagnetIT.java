@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -18,6 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** The commands that take a link, each in a process of its own, beside a seeder that needs 14 s for one copy. */
@@ -27,21 +28,21 @@ final class MagnetIT {
     @TempDir
     private Path directory;
 
-    private Program program;
-    private Program.Running seeder;
+    private Testbed testbed;
+    private Run seeder;
 
     @BeforeEach
     void begin() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory).withOptions("--set=coordinator.nodes=2");
     }
 
     @AfterEach
     void end() {
-        program.close();
+        testbed.close();
     }
 
     private String seed(Path model) {
-        seeder = program.start("seeder", "seed", model.toString(), "--rate", "400000");
+        seeder = testbed.on("seeder").start("seed", model.toString(), "--rate", "400000");
         return seeder.awaitLine("magnet:").replaceFirst(".*magnet:", "magnet:");
     }
 
@@ -53,15 +54,8 @@ final class MagnetIT {
                         .waitFor());
     }
 
-    private Program.Running machine(String name, String... words) {
-        var all = new ArrayList<>(List.of(words));
-        all.addAll(
-                List.of("--name", name, "--port", "0", "--listen-addr", "127.0.0.1", "--set", "coordinator.nodes=2"));
-        return program.start(name, all.toArray(String[]::new));
-    }
-
-    private Program.Running generate(String name, String model) {
-        var run = program.run(name, "generate", "--model", model, "--prompt", "Once", "--tokens", "4", "--json");
+    private Run generate(String name, String model) {
+        var run = testbed.on(name).attempt("generate", "--model", model, "--prompt", "Once", "--tokens", "4", "--json");
         assertEquals(0, run.awaitExit(), run::said);
         return run;
     }
@@ -82,21 +76,21 @@ final class MagnetIT {
 
     @Test
     void aSwarmResumesItsLinkAndAMemberJoinsWhileTheModelArrives() throws Exception {
-        String link = seed(Program.MODEL);
-        var refused = machine("kitchen", "up", link, "--private", "--public");
-        assertEquals(2, refused.awaitExit());
+        String link = seed(Checkout.MODEL);
+        var refused = testbed.on("kitchen").up(link, "--private", "--public");
+        assertEquals(2, refused.machine().awaitExit());
         refused.awaitLog("the swarm is private, and --public");
 
-        var stopped = machine("kitchen", "up", link);
+        var stopped = testbed.on("kitchen").up(link);
         stopped.awaitLine("starting ");
         signalSeeder("-STOP");
         stopped.awaitLine(" arrives: ");
-        stopped.kill();
+        stopped.crash();
 
-        var kitchen = machine("kitchen", "up");
-        var attic = machine("attic", "join", JoinIT.code(kitchen.awaitLine("shoal join sh1-")));
+        var kitchen = testbed.on("kitchen").up();
+        var attic = testbed.on("attic").join(kitchen.firstInvitation());
         kitchen.awaitLine("attic joined");
-        assertFalse(kitchen.out().contains("is whole here"), kitchen::out);
+        assertFalse(kitchen.machine().out().contains("is whole here"), kitchen.machine()::out);
         signalSeeder("-CONT");
         kitchen.awaitLine("attic (layers ");
         attic.awaitLine("the whole model is here");
@@ -105,34 +99,36 @@ final class MagnetIT {
                             file -> !Files.isSymbolicLink(file) && file.toFile().length() > 100_000)
                     .toList();
             assertEquals(1, large.size(), large::toString);
-            assertEquals(-1, Files.mismatch(Program.MODEL, large.getFirst()));
+            assertEquals(-1, Files.mismatch(Checkout.MODEL, large.getFirst()));
         }
     }
 
     @Test
     void aRendezvousCompletesATorrentFilesModel() {
-        String peer = seed(Program.MODEL).replaceFirst(".*x.pe=([^&]*).*", "$1");
+        String peer = seed(Checkout.MODEL).replaceFirst(".*x.pe=([^&]*).*", "$1");
         Path torrent = directory.resolve("model.torrent");
         assertEquals(
                 0,
-                program.run("maker", "torrent", Program.MODEL.toString(), "--out", torrent.toString())
+                testbed.on("maker")
+                        .attempt("torrent", Checkout.MODEL.toString(), "--out", torrent.toString())
                         .awaitExit());
         // A .torrent names no peer, so a second link does: the peers of all links serve every fetch.
-        var rendezvous = program.role(
-                "rendezvous",
-                "rendezvous",
-                "--port",
-                "0",
-                "--link",
-                torrent.toString(),
-                "--link",
-                "magnet:?xt=urn:btih:" + "1".repeat(40) + "&x.pe=" + peer);
+        var rendezvous = testbed.on("rendezvous")
+                .role(
+                        "rendezvous",
+                        "--port",
+                        "0",
+                        "--link",
+                        torrent.toString(),
+                        "--link",
+                        "magnet:?xt=urn:btih:" + "1".repeat(40) + "&x.pe=" + peer);
         rendezvous.awaitLog("Seeding file: stories-q8_0.gguf");
     }
 
     @Test
     void theDemosNodesEachHoldAPartAtTheFirstToken() {
-        var demo = program.startPlainly("demo", "demo", "--magnet", "--json", "--nodes", "3", "--tokens", "8");
+        var demo = testbed.on("demo")
+                .launch(Checkout.plainly("demo", "--magnet", "--json", "--nodes", "3", "--tokens", "8"));
         assertEquals(0, demo.awaitExit(), demo::said);
         JsonNode arrived = demo.json().path("at_first_token");
         assertEquals(3, arrived.path("nodes").size(), arrived::toString);

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.hub.SmallCheckpoint;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -32,21 +34,21 @@ final class ModelNamesIT {
     private Path directory;
 
     private final LocalHub hub = new LocalHub();
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
-        program.environment("HF_ENDPOINT", hub.endpoint());
-        program.environment("HF_HUB_CACHE", directory.resolve("hub").toString());
-        program.environment("HF_ASSETS_CACHE", directory.resolve("assets").toString());
-        program.environment("HF_HUB_OFFLINE", "0");
-        program.environment("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1");
+        testbed = Checkout.processes(directory);
+        testbed.variable("HF_ENDPOINT", hub.endpoint());
+        testbed.variable("HF_HUB_CACHE", directory.resolve("hub").toString());
+        testbed.variable("HF_ASSETS_CACHE", directory.resolve("assets").toString());
+        testbed.variable("HF_HUB_OFFLINE", "0");
+        testbed.variable("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1");
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
         hub.close();
     }
 
@@ -73,7 +75,7 @@ final class ModelNamesIT {
 
     @Test
     void aSecondProcessWaitsAndResumesWhatAKilledOneLeft() throws Exception {
-        byte[] model = Files.readAllBytes(Program.MODEL);
+        byte[] model = Files.readAllBytes(Checkout.MODEL);
         hub.files.put("stories.gguf", model);
         var resumed = new CountDownLatch(1);
         hub.fault = exchange -> {
@@ -87,32 +89,34 @@ final class ModelNamesIT {
             new CountDownLatch(1).await();
             return true;
         };
-        Program.Running first = program.start("first", "inspect", "--download", NAME);
+        Run first = testbed.on("first").start("inspect", "--download", NAME);
         assertTrue(resumed.await(2, TimeUnit.MINUTES), first::said);
-        Program.Running second = program.start("second", "inspect", "--download", NAME, "--json");
+        Run second = testbed.on("second").start("inspect", "--download", NAME, "--json");
         second.awaitLog("waiting for another process");
         first.kill();
         assertEquals(0, second.awaitExit(), second::said);
         assertEquals("bytes=1500000-", hub.downloads().getLast().range());
         assertEquals(
                 -1,
-                Files.mismatch(Program.MODEL, Path.of(second.json().path("file").asString())));
+                Files.mismatch(
+                        Checkout.MODEL, Path.of(second.json().path("file").asString())));
     }
 
     @Test
     void aShortNameIsPredictedFromItsHeaderUnlessThisMachineHasIt() throws IOException {
         hub.repository = "Qwen/Qwen3-8B-GGUF";
-        hub.files.put("m-Q4_K_M.gguf", Files.readAllBytes(Program.MODEL));
-        JsonNode remote = program.run("user", "inspect", "Qwen3", "--json").json();
+        hub.files.put("m-Q4_K_M.gguf", Files.readAllBytes(Checkout.MODEL));
+        JsonNode remote =
+                testbed.on("user").attempt("inspect", "Qwen3", "--json").json();
         assertTrue(remote.at("/forecast/tokens_per_second").asDouble() > 0, remote::toString);
         assertPrints("plan qwen3:8b", "It runs best on this machine alone");
         assertFalse(Files.exists(Path.of(remote.path("file").asString())));
 
         hub.close();
         OllamaFolder.add(directory.resolve("ollama"), "qwen3/8b", Map.of());
-        program.environment("OLLAMA_MODELS", directory.resolve("ollama").toString());
+        testbed.variable("OLLAMA_MODELS", directory.resolve("ollama").toString());
         var local = (ObjectNode)
-                program.run("user", "inspect", "qwen3:8b", "--json").json();
+                testbed.on("user").attempt("inspect", "qwen3:8b", "--json").json();
         assertEquals(
                 local.remove(List.of("file")), ((ObjectNode) remote).remove(List.of("file", "downloaded", "forecast")));
     }
@@ -120,7 +124,8 @@ final class ModelNamesIT {
     @Test
     void theReleasesCheckFindsWrongEntries() throws Exception {
         hub.files.putAll(SmallCheckpoint.files(1));
-        long size = program.run("user", "inspect", NAME, "--json")
+        long size = testbed.on("user")
+                .attempt("inspect", NAME, "--json")
                 .json()
                 .path("bytes")
                 .asLong();
@@ -132,11 +137,11 @@ final class ModelNamesIT {
                         "gone owner/other 5 1 mit hub"));
         var check = new ProcessBuilder(
                 "python3",
-                Program.REPOSITORY.resolve(".ci/catalogue.py").toString(),
+                Checkout.REPOSITORY.resolve(".ci/catalogue.py").toString(),
                 file.toString(),
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-jar",
-                Program.JAR.toString());
+                Checkout.JAR.toString());
         check.environment().keySet().removeIf(name -> name.startsWith("HF_"));
         check.environment()
                 .putAll(Map.of(
@@ -156,7 +161,7 @@ final class ModelNamesIT {
     }
 
     private void assertPrints(String command, String expected) {
-        Program.Running run = program.run("user", command.replace("@", NAME).split(" "));
+        Run run = testbed.on("user").attempt(command.replace("@", NAME).split(" "));
         assertEquals(0, run.awaitExit(), () -> command + ": " + run.said());
         assertTrue(run.out().contains(expected), () -> command + ": " + run.said());
     }

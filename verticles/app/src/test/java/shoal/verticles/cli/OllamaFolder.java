@@ -16,7 +16,7 @@ public final class OllamaFolder {
 
     /** @param name {@code MODEL/TAG} @param texts further layers, by their kinds */
     public static void add(Path root, String name, Map<String, String> texts) throws IOException {
-        var layers = new TreeMap<>(Map.of("model", Files.readAllBytes(Program.MODEL)));
+        var layers = new TreeMap<>(Map.of("model", Files.readAllBytes(Checkout.MODEL)));
         texts.forEach((kind, text) -> layers.put(kind, text.getBytes(StandardCharsets.UTF_8)));
         ObjectNode manifest = JsonMapper.shared().createObjectNode();
         for (Map.Entry<String, byte[]> layer : layers.entrySet()) {

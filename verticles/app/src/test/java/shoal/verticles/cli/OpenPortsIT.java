@@ -34,13 +34,17 @@ import shoal.verticles.bus.Cluster;
 import shoal.verticles.config.Home;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.lan.Namespaces;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.Namespaces;
+import shoal.verticles.lab.Run;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.path.UdpPath;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.Crowd;
 import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
 
 /** What a running {@code up} lets strangers do. Ann owns the swarm; Bob has another home, as another account or machine would. */
 @Tag("deep")
@@ -54,33 +58,23 @@ final class OpenPortsIT {
     @TempDir
     private static Path directory;
 
-    private static Program program;
-    private static Program.Running up;
+    private static Testbed testbed;
+    private static Computer up;
     private static Endpoint door;
     private static Vertx vertx;
 
     @BeforeAll
     static void begin() throws IOException {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
         vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
-        up = as("ann")
-                .start(
-                        "up",
-                        "up",
-                        Program.MODEL.toString(),
-                        "--port",
-                        "0",
-                        "--listen-addr",
-                        "127.0.0.1",
-                        "--set",
-                        "coordinator.warmUpSeconds=0");
-        door = Endpoint.parse(up.awaitLine("listens on ").replaceFirst(".* on (.*)\\.", "$1"));
+        up = as("ann").on("up").up(Checkout.MODEL.toString(), "--set", "coordinator.warmUpSeconds=0");
+        door = Endpoint.parse(up.machine().awaitLine("listens on ").replaceFirst(".* on (.*)\\.", "$1"));
         up.awaitLine("ready on ");
     }
 
     @AfterAll
     static void end() {
-        program.close();
+        testbed.close();
         vertx.close().await();
     }
 
@@ -88,16 +82,16 @@ final class OpenPortsIT {
         return Files.createDirectories(directory.resolve("homes").resolve(user));
     }
 
-    private static Program as(String user) throws IOException {
-        program.environment("HOME", home(user).toString());
-        return program;
+    private static Testbed as(String user) throws IOException {
+        testbed.variable("HOME", home(user).toString());
+        return testbed;
     }
 
-    private static Program.Running fetch(String user, Endpoint from) throws IOException {
-        return as(user).run(
-                        user,
+    private static Run fetch(String user, Endpoint from) throws IOException {
+        return as(user).on(user)
+                .attempt(
                         "fetch",
-                        Program.MODEL.getFileName().toString(),
+                        Checkout.MODEL.getFileName().toString(),
                         "--from",
                         from.toString(),
                         "--out",
@@ -116,8 +110,8 @@ final class OpenPortsIT {
 
     @Test
     void throughAForwarderOnlyTheOwnersUserFetchesTheModel() throws Exception {
-        try (var forwarder = new UdpPath(door, UdpPath.Conditions.of(0, 0), 1)) {
-            Program.Running stranger = fetch("bob", forwarder.entrance());
+        try (var forwarder = new UdpPath(door, Conditions.of(0, 0), 1)) {
+            Run stranger = fetch("bob", forwarder.entrance());
             assertNotEquals(0, stranger.awaitExit(), stranger::said);
             assertTrue(stranger.said().contains("takes members only"), stranger::said);
             try (Stream<Path> files = Files.walk(stranger.home)) {
@@ -125,25 +119,26 @@ final class OpenPortsIT {
                         List.of(),
                         files.filter(file -> file.toString().contains(".gguf")).toList());
             }
-            Program.Running owner = fetch("ann", forwarder.entrance());
+            Run owner = fetch("ann", forwarder.entrance());
             assertEquals(0, owner.awaitExit(), owner::said);
             assertEquals(
-                    -1, Files.mismatch(Program.MODEL, owner.home.resolve("got").resolve(Program.MODEL.getFileName())));
+                    -1,
+                    Files.mismatch(Checkout.MODEL, owner.home.resolve("got").resolve(Checkout.MODEL.getFileName())));
         }
     }
 
     @Test
     void aNodeWithAProfileJoinsAsItIsAndIsNoWayIn() throws Exception {
-        Program.Running node = as("ann").role("node", "node", "--bootstrap", door.toString());
-        try (var api = new Streams(JoinIT.api(up), 5)) {
+        Run node = as("ann").on("node").role("node", "--bootstrap", door.toString());
+        try (var api = new Streams(up.api(), 5)) {
             Endpoint address = node.awaitReady();
             String id = node.awaitEvent("ready").path("id").asString();
             api.awaitSwarm(swarm -> List.of("standby", "serving").contains(Streams.state(swarm, id)));
 
-            Program.Running stranger = as("bob").run("bob", "pause", "--at", address.toString());
+            Run stranger = as("bob").on("bob").attempt("pause", "--at", address.toString());
             assertNotEquals(0, stranger.awaitExit(), stranger::said);
             assertTrue(stranger.said().contains("secret is missing"), stranger::said);
-            Program.Running owner = as("ann").run("ann", "resume", "--at", address.toString());
+            Run owner = as("ann").on("ann").attempt("resume", "--at", address.toString());
             assertEquals(0, owner.awaitExit(), owner::said);
         } finally {
             node.kill();
@@ -155,7 +150,7 @@ final class OpenPortsIT {
         QuicEndpoint owner = open("ann", Identity.create(), "shoal", null);
         owner.askForBus();
         // The welcome waits for the bus, whose start can outlast a hello. A role greets again then, too.
-        Program.await(() -> owner.connect(door).map(true).otherwise(false).await(), up::said);
+        Testbed.await(() -> owner.connect(door).map(true).otherwise(false).await(), up::said);
         List<Endpoint> members = owner.connect(door).await().welcome().busMembers();
         owner.close().await();
         assertFalse(members.isEmpty());
@@ -171,17 +166,17 @@ final class OpenPortsIT {
         assumeTrue(Files.exists(Path.of("/proc/self/status")), "it needs Linux");
         List<Crowd.Manner> manners =
                 List.of(Crowd.Manner.SILENT, Crowd.Manner.SENDING, Crowd.Manner.GUEST, Crowd.Manner.SENDING);
-        int linesBefore = up.errors().size();
+        int linesBefore = up.machine().errors().size();
         long begin = System.nanoTime();
         long before = residentBytes("VmRSS");
-        Files.writeString(Path.of("/proc/" + up.process.pid() + "/clear_refs"), "5"); // resets the peak
+        Files.writeString(Path.of("/proc/" + up.machine().process.pid() + "/clear_refs"), "5"); // resets the peak
         try (var crowd = new Crowd("127.0.0.1", door.port())) {
             crowd.come(STRANGERS, number -> manners.get(number % manners.size()))
                     .join();
 
             Path store = directory.resolve("member");
             Identity key = SwarmBook.machineKey(store);
-            InvitationCode code = InvitationCode.parse(JoinIT.code(up.awaitLine("sh1-")));
+            InvitationCode code = InvitationCode.parse(up.firstInvitation());
             QuicEndpoint guest = open("bob", key, "", null);
             PeerConnection owner = guest.connectAsGuest(door).await();
             var wish = new Frame.Redeem(code.ticket(), "bob", 0, false, List.of());
@@ -197,7 +192,7 @@ final class OpenPortsIT {
             long held = strangersHeld();
             assertTrue(held <= PLACES, "the owner holds " + held + " strangers");
         }
-        List<String> lines = up.errors().stream().skip(linesBefore).toList();
+        List<String> lines = up.machine().errors().stream().skip(linesBefore).toList();
         assertTrue(
                 lines.size() <= 2 + Duration.ofNanos(System.nanoTime() - begin).toMinutes(), lines::toString);
     }
@@ -205,7 +200,8 @@ final class OpenPortsIT {
     /** By the owner's heap. The crowd's own count is too high, since QUIC sends a close only once. */
     private static long strangersHeld() throws Exception {
         Path jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd");
-        Process histogram = new ProcessBuilder(jcmd.toString(), "" + up.process.pid(), "GC.class_histogram")
+        Process histogram = new ProcessBuilder(
+                        jcmd.toString(), "" + up.machine().process.pid(), "GC.class_histogram")
                 .redirectErrorStream(true)
                 .start();
         List<String> classes = histogram.inputReader().lines().toList();
@@ -217,7 +213,7 @@ final class OpenPortsIT {
     }
 
     private static long residentBytes(String field) throws IOException {
-        return Files.readAllLines(Path.of("/proc/" + up.process.pid() + "/status")).stream()
+        return Files.readAllLines(Path.of("/proc/" + up.machine().process.pid() + "/status")).stream()
                 .filter(line -> line.startsWith(field))
                 .mapToLong(line -> 1024 * Long.parseLong(line.replaceAll("\\D", "")))
                 .sum();
@@ -238,8 +234,8 @@ final class OpenPortsIT {
                 exec "$@"
                 """;
         var command = new ArrayList<>(List.of("unshare", "-n", "sh", "-ec", script, "sh"));
-        command.addAll(Program.command("up", Program.MODEL.toString()));
-        Program.Running home = as("ann").launch("home", command);
+        command.addAll(Checkout.command("up", Checkout.MODEL.toString()));
+        Run home = as("ann").on("home").launch(command);
         try {
             home.awaitLine("ready on ");
             Map<String, Integer> least = new TreeMap<>();
@@ -271,7 +267,7 @@ final class OpenPortsIT {
 
     /** The cells of the rows below the heading. */
     private static List<String[]> table() throws IOException {
-        return Files.readAllLines(Program.REPOSITORY.resolve("docs/operate/SECURITY.md")).stream()
+        return Files.readAllLines(Checkout.REPOSITORY.resolve("docs/operate/SECURITY.md")).stream()
                 .dropWhile(line -> !line.equals("## What `up` opens"))
                 .dropWhile(line -> !line.startsWith("|---"))
                 .skip(1)

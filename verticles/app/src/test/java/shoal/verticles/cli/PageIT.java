@@ -26,7 +26,7 @@ import shoal.verticles.TinyModels;
 /** Runs the scripts of src/test/page, which visit the page in browsers: that of {@code shoal up}, or of scripted machines. */
 final class PageIT {
     private static final List<String> NODE = List.of("node");
-    private static final Path FILES = Program.REPOSITORY.resolve("verticles/api/target/classes/page");
+    private static final Path FILES = Checkout.REPOSITORY.resolve("verticles/api/target/classes/page");
 
     private Path chromium = BrowserPrograms.headlessShell();
 
@@ -51,7 +51,12 @@ final class PageIT {
     @Test
     @Tag("promise")
     void anAnswerGoesOnAtAnotherMachineAndThenOnTheDevice(@TempDir Path directory) throws Exception {
-        run(BrowserPrograms.offline("node"), "failover.test.js", directory, PublishedModels.smallSmol(), Program.MODEL);
+        run(
+                BrowserPrograms.offline("node"),
+                "failover.test.js",
+                directory,
+                PublishedModels.smallSmol(),
+                Checkout.MODEL);
     }
 
     @Test
@@ -90,7 +95,7 @@ final class PageIT {
     }
 
     private void run(List<String> node, String script, Path directory, Path... inputs) throws Exception {
-        Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
+        Path sources = Checkout.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
         var command = new ArrayList<>(node);
         command.addAll(List.of("--test-reporter=tap", sources.resolve(script).toString(), chromium.toString()));
@@ -98,7 +103,7 @@ final class PageIT {
         String report = ClientPrograms.run(
                 directory,
                 directory,
-                Map.of("SHOAL_COMMAND", Program.JSON.writeValueAsString(Program.launcher())),
+                Map.of("SHOAL_COMMAND", Checkout.JSON.writeValueAsString(Checkout.launcher())),
                 command);
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }

@@ -19,16 +19,18 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.common.TerminalQrTest;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.lan.Namespaces;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
 
 /** Chromium at a phone's size, with its own network, Avahi and certificate checks, uses a swarm of three machines. */
 @Tag("promise")
 final class PhoneIT {
     private static final String PHONE = "phone";
-    private static final Path SOURCES = Program.REPOSITORY.resolve("verticles/app/src/test/page");
+    private static final Path SOURCES = Checkout.REPOSITORY.resolve("verticles/app/src/test/page");
     private static final Path AVAHI = BrowserPrograms.installedByCi("avahi");
 
-    private Home home;
+    private Testbed home;
     private String name;
 
     @Test
@@ -37,39 +39,49 @@ final class PhoneIT {
         Path chromium = BrowserPrograms.chromium();
         ClientPrograms.installNpm(SOURCES);
         PublishedModels.requireSmol();
-        try (var made = new Home(directory, Program.launcher(), PHONE)) {
+        try (var made = Checkout.onSwitch(directory, Checkout.launcher())) {
             home = made;
+            Stream.of("desk", "laptop", "attic", PHONE).forEach(home::on);
+            Computer desk = home.on("desk");
             moveIn(Models.resolve(PublishedModels.SMOL, Environment.ofProcess()));
             assertEquals("000", status("http://192.168.7.2:8080/", ""), "it is closed without people");
 
-            Program.Running adding = home.inTerminal("desk", "people", "add", "Ann");
+            Run adding = desk.launch(List.of(
+                            "script",
+                            "-qec",
+                            "stty cols 120 rows 50; " + Checkout.quoted(Checkout.launcher()) + " people add Ann",
+                            "/dev/null"))
+                    .closeInput();
             assertEquals(0, adding.awaitExit(), adding::said);
             String screen = adding.out();
             String link = TerminalQrTest.scan(
                     screen.lines().filter(line -> line.contains("48;5;231m")).collect(Collectors.joining("\n")), 0);
             name = find("shoal-\\p{XDigit}{6}", screen);
             String fingerprint = find("(\\p{XDigit}{2}:){31}\\p{XDigit}{2}", screen.replaceAll("\\s", ""));
-            Namespaces.Program phone = home.network()
+            Run phone = home.network()
+                    .namespaces()
                     .start(PHONE, onPhone("node", SOURCES + "/person.js", chromium.toString(), link, fingerprint));
-            String key = phone.await("key shoal-").substring("key ".length());
-            assertEquals("is answered by 192.168.7.2", phone.await("is answered by"));
-            home.plug("desk", false);
-            home.cutPower("desk");
-            System.out.println(phone.await("has its answer"));
+            String key = phone.awaitNext("key shoal-").substring("key ".length());
+            assertEquals("is answered by 192.168.7.2", phone.awaitNext("is answered by"));
+            desk.cut();
+            desk.crash();
+            System.out.println(phone.awaitNext("has its answer"));
             assertEquals("200", status("https://" + name + ".local:8443/v1/models", key), "another has the name");
 
-            home.network().run("attic", "ip addr flush dev switch; ip addr add 192.168.7.44/24 dev switch");
-            home.plug("desk", true);
-            run("desk", "up", "--background", "--no-invitation");
+            home.network()
+                    .namespaces()
+                    .run("attic", "ip addr flush dev switch; ip addr add 192.168.7.44/24 dev switch");
+            desk.reconnect();
+            desk.command("up", "--background", "--no-invitation");
             awaitAtEachMachine("200", key);
             assertEquals("401", status("http://192.168.7.3:8080/v1/models", ""));
-            run("desk", "people", "add", "Ben", "--key");
-            run("desk", "people", "remove", "Ann");
+            desk.command("people", "add", "Ben", "--key");
+            desk.command("people", "remove", "Ann");
             awaitAtEachMachine("401", key);
-            phone.proceed();
-            phone.await("is turned away");
+            phone.closeInput();
+            phone.awaitNext("is turned away");
 
-            run("desk", "people", "remove", "Ben");
+            desk.command("people", "remove", "Ben");
             awaitAtEachMachine("000", key);
             assertEquals("000", status("http://192.168.7.3:8080/", ""), "it closes with the last person");
         }
@@ -77,33 +89,24 @@ final class PhoneIT {
 
     /** Returns once the laptop could go on without the desk. */
     private void moveIn(Path model) {
-        Program.Running desk = home.shoal(
-                "desk",
-                List.of(
-                        "up",
+        Computer desk = home.on("desk")
+                .up(
                         model.toString(),
-                        "--name=desk",
                         "--no-port-mapping",
                         "--tracker",
                         "--set=tracker.host=0.0.0.0",
                         "--set=coordinator.groups=never",
-                        "--set=coordinator.warmUpSeconds=0"));
-        String invitation = find("sh1-[-\\w]+", desk.awaitLine("sh1-"));
+                        "--set=coordinator.warmUpSeconds=0");
+        String invitation = desk.firstInvitation();
         String ownCopy = "--set=store.lookIn=" + model.getParent(); // A spare's download gives way on a busy computer.
-        Program.Running laptop = home.shoal("laptop", List.of("join", invitation, "--name=laptop", ownCopy));
+        Computer laptop = home.on("laptop").join(invitation, ownCopy);
         laptop.awaitLine("joined");
-        home.shoal("attic", List.of("join", invitation, "--name=attic", ownCopy))
-                .awaitLine("joined");
+        home.on("attic").join(invitation, ownCopy).awaitLine("joined");
         laptop.awaitLine("the whole model is here");
     }
 
-    private void run(String machine, String... words) {
-        Program.Running command = home.shoal(machine, List.of(words));
-        assertEquals(0, command.awaitExit(), command::said);
-    }
-
     private List<String> onPhone(String... command) {
-        String folder = home.folder(PHONE).toString();
+        String folder = home.on(PHONE).home.toString();
         return Stream.concat(
                         Stream.of("env", "-i", "PATH=" + System.getenv("PATH"), "HOME=" + folder),
                         Stream.concat(Stream.of(SOURCES + "/mdns.sh", AVAHI.toString(), folder), Stream.of(command)))
@@ -117,10 +120,11 @@ final class PhoneIT {
 
     private List<String> statuses(List<String> addresses, String key) throws IOException, InterruptedException {
         String curl = "curl -s -m 20 -o /dev/null -w '%{http_code} ' --cacert "
-                + home.folder(PHONE).resolve("root.crt") + (key.isEmpty() ? "" : " --oauth2-bearer " + key);
+                + home.on(PHONE).home.resolve("root.crt") + (key.isEmpty() ? "" : " --oauth2-bearer " + key);
         String all =
                 addresses.stream().map(address -> curl + " " + address + "; ").collect(Collectors.joining());
         return List.of(home.network()
+                .namespaces()
                 .run(PHONE, String.join(" ", onPhone("sh", "-c", "\"" + all + "true\"")))
                 .split(" "));
     }
@@ -135,7 +139,7 @@ final class PhoneIT {
 
     private void awaitAtEachMachine(String status, String key) throws Exception {
         var last = new AtomicReference<List<String>>();
-        Program.await(
+        Testbed.await(
                 () -> {
                     last.set(atEachMachine(key));
                     return last.get().equals(List.of(status, status, status));

@@ -19,6 +19,8 @@ import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.swarm.SwarmChecks;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -27,24 +29,24 @@ import tools.jackson.databind.node.ObjectNode;
 final class PlanAndProofChecks {
     private static final String[] PROOF = {"--tokens", "6", "--json"};
 
-    private final Program program;
+    private final Testbed testbed;
     private final String bootstrap;
     private final String base;
 
-    PlanAndProofChecks(Program program, String bootstrap, String base) {
-        this.program = program;
+    PlanAndProofChecks(Testbed testbed, String bootstrap, String base) {
+        this.testbed = testbed;
         this.bootstrap = bootstrap;
         this.base = base;
     }
 
-    static void withoutCoordinator(Program program, String bootstrap) {
-        var nobody = program.run("plan", "plan", "--bootstrap", bootstrap);
+    static void withoutCoordinator(Testbed testbed, String bootstrap) {
+        var nobody = testbed.on("plan").attempt("plan", "--bootstrap", bootstrap);
         assertEquals(1, nobody.awaitExit(), nobody::said);
         assertTrue(nobody.said().contains("has no coordinator. Start one with: shoal coordinator"), nobody::said);
     }
 
     void withoutNodes() {
-        var early = program.run("verify", "verify", "--at", base);
+        var early = testbed.on("verify").attempt("verify", "--at", base);
         assertEquals(1, early.awaitExit(), early::said);
         assertTrue(early.said().contains("the swarm is not ready"), early::said);
     }
@@ -62,20 +64,21 @@ final class PlanAndProofChecks {
         assertTrue(plan.path("exact").asBoolean() && plan.path("measured").asBoolean(), plan::toString);
         assertTrue(
                 plan.path("ms_per_token").asDouble() > plan.path("slowest_ms").asDouble(), plan::toString);
-        JsonNode one = json(program.run("plan", "plan", "--at", base, "--sequences", "1", "--json"));
+        JsonNode one = json(testbed.on("plan").attempt("plan", "--at", base, "--sequences", "1", "--json"));
         assertEquals(1, one.path("sequences").asInt(), one::toString);
         assertNoneIsBetter(plan, "slowest_ms");
         assertNoneIsBetter(one, "ms_per_token");
-        var told = program.run("plan", "plan", "--bootstrap", bootstrap, "--details");
+        var told = testbed.on("plan").attempt("plan", "--bootstrap", bootstrap, "--details");
         assertTrue(told.out().contains("minimised: the slowest node"), told::said);
-        JsonNode outside = json(program.run("plan", "plan", "--bootstrap", bootstrap, "--sequences", "1", "--json"));
+        JsonNode outside =
+                json(testbed.on("plan").attempt("plan", "--bootstrap", bootstrap, "--sequences", "1", "--json"));
         assertEquals(one.path("model"), outside.path("model"), outside::toString);
         assertEquals(1, outside.path("sequences").asInt(), outside::toString);
         for (JsonNode node : outside.path("nodes")) {
             assertTrue(node.has("with") && node.has("without") && node.has("why"), node::toString);
         }
 
-        JsonNode verified = json(program.run("verify", arguments()));
+        JsonNode verified = json(testbed.on("verify").attempt(arguments()));
         assertTrue(verified.path("ok").asBoolean(), verified::toString);
         for (String check : List.of("files", "DHT", "loaded", "generation", "stages")) {
             assertTrue(rows(verified, check) > 0, check + " in " + verified);
@@ -83,7 +86,7 @@ final class PlanAndProofChecks {
         assertEquals(6, verified.path("tokens").size());
 
         damage(seeds.resolve("shard-0.gguf"));
-        JsonNode damaged = json(program.run("verify", arguments()));
+        JsonNode damaged = json(testbed.on("verify").attempt(arguments()));
         assertTrue(damaged.path("ok").asBoolean(), () -> "the nodes have it still: " + damaged);
         String before = found(verified, "shard-0.gguf");
         String now = found(damaged, "shard-0.gguf");
@@ -110,7 +113,7 @@ final class PlanAndProofChecks {
     private JsonNode measuredPlan() {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         while (true) {
-            JsonNode plan = json(program.run("plan", "plan", "--at", base, "--json"));
+            JsonNode plan = json(testbed.on("plan").attempt("plan", "--at", base, "--json"));
             if (plan.path("measured").asBoolean() || System.nanoTime() > end) {
                 return plan;
             }
@@ -154,7 +157,7 @@ final class PlanAndProofChecks {
         return door.page()
                 .post(
                         "proof",
-                        Program.JSON
+                        Checkout.JSON
                                 .createObjectNode()
                                 .put("prompt", "Once upon")
                                 .put("tokens", 3));
@@ -186,7 +189,7 @@ final class PlanAndProofChecks {
         return "no row";
     }
 
-    private static JsonNode json(Program.Running command) {
+    private static JsonNode json(Run command) {
         JsonNode json = command.json();
         assertNotEquals(0, json.size(), command::said);
         assertFalse(command.said().contains("shoal: "), command::said);

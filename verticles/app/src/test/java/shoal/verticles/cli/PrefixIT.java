@@ -12,6 +12,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** An author makes and seeds a prefix, and another user takes it, with the finished program. */
@@ -20,21 +22,21 @@ import tools.jackson.databind.JsonNode;
 final class PrefixIT {
     private static final String TEXT =
             "Once upon a time there was a little girl who loved to play in the park. ".repeat(6);
-    private static final String MODEL = Program.MODEL.toString();
+    private static final String MODEL = Checkout.MODEL.toString();
 
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     @Test
@@ -44,9 +46,9 @@ final class PrefixIT {
                 .json();
         String name = made.get("name").asString();
         Path file = directory.resolve("author").resolve(made.get("file").asString());
-        Program.Running seeder = program.start("author", "seed", file.toString(), "--json");
+        Run seeder = testbed.on("author").start("seed", file.toString(), "--json");
         int port =
-                Program.JSON.readTree(seeder.awaitLine("\"port\"")).get("port").asInt();
+                Checkout.JSON.readTree(seeder.awaitLine("\"port\"")).get("port").asInt();
 
         JsonNode alone = generate();
         assertFalse(alone.has("cached_tokens"));
@@ -57,8 +59,7 @@ final class PrefixIT {
         assertEquals(
                 name, run("user", "prefix", "ls", "--json").json().get("name").asString());
 
-        Program.Running otherCache =
-                program.run("user", "prefix", "add", MODEL, file.toString(), "--cache-type", "f32");
+        Run otherCache = testbed.on("user").attempt("prefix", "add", MODEL, file.toString(), "--cache-type", "f32");
         assertEquals(1, otherCache.awaitExit());
         assertTrue(otherCache.said().contains("--cache-type"), otherCache::said);
         run("user", "prefix", "rm", name.substring(0, 8));
@@ -83,8 +84,8 @@ final class PrefixIT {
                 .json();
     }
 
-    private Program.Running run(String user, String... arguments) {
-        Program.Running run = program.run(user, arguments);
+    private Run run(String user, String... arguments) {
+        Run run = testbed.on(user).attempt(arguments);
         assertEquals(0, run.awaitExit(), run::said);
         return run;
     }

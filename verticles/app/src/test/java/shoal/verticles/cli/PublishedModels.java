@@ -63,7 +63,7 @@ final class PublishedModels {
                             Path.of(System.getProperty("java.home"), "bin", "java")
                                     .toString(),
                             "-jar",
-                            Program.JAR.toString(),
+                            Checkout.JAR.toString(),
                             "inspect",
                             "--download",
                             name)
@@ -87,10 +87,10 @@ final class PublishedModels {
     /** What transformers answers in float32, without sampling. */
     static JsonNode smolReferences() {
         String shared = System.getenv("SHOAL_SHARED");
-        Path file = (shared == null ? Program.REPOSITORY.resolve("../shared") : Path.of(shared))
+        Path file = (shared == null ? Checkout.REPOSITORY.resolve("../shared") : Path.of(shared))
                 .resolve("testdata/published/references.json");
         assumeTrue(Files.isRegularFile(file), file + " is missing; set SHOAL_SHARED");
-        return Program.JSON.readTree(file).path("cases");
+        return Checkout.JSON.readTree(file).path("cases");
     }
 
     /** Where tests keep what is too large to fetch in each run. */

@@ -22,6 +22,8 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.Catalogue;
 import shoal.verticles.hub.HubUnavailableException;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** Trained models give the right tokens in one process, and the same ones over a swarm that loses a node. */
@@ -31,23 +33,23 @@ final class PublishedModelsIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     @Test
     void smolLm2GivesTheTokensOfTransformers() throws IOException {
         JsonNode references = PublishedModels.smolReferences();
         PublishedModels.requireSmol();
-        program.environment("HF_HUB_OFFLINE", "1");
+        testbed.variable("HF_HUB_OFFLINE", "1");
         assertFalse(references.isEmpty());
         for (JsonNode reference : references) {
             String question = reference.path("question").asString();
@@ -129,7 +131,7 @@ final class PublishedModelsIT {
     }
 
     private JsonNode run(String... arguments) {
-        Program.Running run = program.startPlainly(arguments[0], arguments);
+        Run run = testbed.on(arguments[0]).launch(Checkout.plainly(arguments));
         assertEquals(0, run.awaitExit(3), run::said); // A demo splits the model, hands it out, and answers.
         return run.json();
     }

@@ -22,6 +22,7 @@ import shoal.library.Shoal;
 import shoal.library.TestModels;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** One {@code shoal up} serves two trained models by their names. Every test that only asks them shares it. */
@@ -32,7 +33,7 @@ final class PublishedSwarmIT {
     @TempDir
     private static Path directory;
 
-    private static Program program;
+    private static Testbed testbed;
     private static Path smol;
     private static Path embedder;
     private static String url;
@@ -41,33 +42,28 @@ final class PublishedSwarmIT {
 
     @BeforeAll
     static void serve() throws IOException {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
         PublishedModels.requireSmol();
         PublishedModels.require("hf.co/" + MINI_LM);
         smol = Models.resolve(PublishedModels.SMOL, Environment.ofProcess());
         embedder = Models.resolve("hf.co/" + MINI_LM, Environment.ofProcess());
-        var up = program.start(
-                "up",
-                "up",
-                PublishedModels.SMOL,
-                "hf.co/" + MINI_LM,
-                "--port",
-                "0",
-                "--store",
-                "store",
-                "--listen-addr",
-                "127.0.0.1",
-                "--set",
-                "quic.port=0",
-                "--set",
-                "compute.device=cpu");
+        var up = testbed.on("up")
+                .up(
+                        PublishedModels.SMOL,
+                        "hf.co/" + MINI_LM,
+                        "--store",
+                        "store",
+                        "--set",
+                        "quic.port=0",
+                        "--set",
+                        "compute.device=cpu");
         Stream.of(smol, embedder).forEach(model -> up.awaitLine(model.getFileName() + " is ready on "));
-        url = up.awaitLine("page and API").replaceFirst(".*(http://[0-9.:]+).*", "$1");
+        url = up.page().toString();
     }
 
     @AfterAll
     static void end() {
-        program.close();
+        testbed.close();
     }
 
     private static Shoal connect(Path model) {
@@ -78,7 +74,7 @@ final class PublishedSwarmIT {
     @Test
     void smolLm2CallsAToolWhenItMust() throws Exception {
         try (var api = new Streams(url + "/v1", 1)) {
-            JsonNode answer = Program.JSON.readTree(String.join("", api.chat("""
+            JsonNode answer = Checkout.JSON.readTree(String.join("", api.chat("""
                     {"messages": [{"role": "user", "content": "What is the weather in Oslo?"}], "temperature": 0, "max_tokens": 60,
                      "tool_choice": "required", "tools": [{"type": "function", "function": {"name": "get_weather",
                      "parameters": {"type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]}}}]}""", Integer.MAX_VALUE)));
@@ -136,7 +132,7 @@ final class PublishedSwarmIT {
     /** The references are sentence-transformers' vectors, as halves in Base64. */
     private static void assertEmbedsAsPublished(Shoal model, String name) {
         JsonNode published =
-                Program.JSON.readTree(PublishedSwarmIT.class.getResourceAsStream("/embeddings/published.json"));
+                Checkout.JSON.readTree(PublishedSwarmIT.class.getResourceAsStream("/embeddings/published.json"));
         List<float[]> vectors = model.embed(
                 published.path("texts").valueStream().map(JsonNode::asString).toList());
         assertEquals(published.path(name).size(), vectors.size());

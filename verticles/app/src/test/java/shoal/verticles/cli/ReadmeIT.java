@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -32,29 +34,33 @@ final class ReadmeIT {
     @TempDir
     private static Path directory;
 
-    private static TwoMachines home;
+    private static Testbed testbed;
+    private static Computer desk;
+    private static Computer laptop;
 
     @BeforeAll
     static void moveIn() throws IOException {
         PublishedModels.requireSmol();
-        home = new TwoMachines(directory, TwoMachines.SPLIT);
+        testbed = Checkout.processes(directory).withOptions("--set=compute.device=cpu", "--log-level=info");
+        desk = testbed.on("desk").up(Checkout.SPLIT);
+        laptop = testbed.on("laptop").join(desk.firstInvitation()).awaitStart();
     }
 
     @AfterAll
     static void close() {
-        if (home != null) {
-            home.close();
+        if (testbed != null) {
+            testbed.close();
         }
     }
 
     @Test
     @Order(1)
     void searchTellsWhereAModelFitsAndRunFetchesLoadsAndChats() {
-        String found = home.command(home.laptop, "search", "smollm");
+        String found = laptop.command("search", "smollm");
         assertTrue(found.matches("(?s).*smollm2:135m [^\n]*(desk|laptop)[^\n]* about \\d.*"), found);
         // The command samples, so its words vary.
-        JsonNode answer = Program.JSON.readTree(
-                home.command(home.laptop, "run", SMOL, "Why is the sky blue?", "--tokens=8", "--json"));
+        JsonNode answer =
+                Checkout.JSON.readTree(laptop.command("run", SMOL, "Why is the sky blue?", "--tokens=8", "--json"));
         assertTrue(
                 answer.path("tokens").asInt() > 0
                         && !answer.findPath("content").asString("").isBlank(),
@@ -94,22 +100,23 @@ final class ReadmeIT {
     @Test
     void aTrainedModelReadsAWordInAPicture() throws Exception {
         PublishedModels.require("smolvlm:256m");
-        JsonNode recorded = TwoMachines.recorded("pictures").get(0);
-        Path picture = TwoMachines.trained(recorded.path("picture").asString());
+        JsonNode recorded = Checkout.recorded("pictures").get(0);
+        Path picture = Checkout.trained(recorded.path("picture").asString());
         var question =
                 new ChatApi.Question("smolvlm:256m", recorded.path("question").asString(), picture, 40);
-        home.command(home.desk, "pull", "smolvlm:256m");
+        desk.command("pull", "smolvlm:256m");
         assertEquals(
                 recorded.path("text").asString().strip(),
-                ChatApi.CHAT.ask(home.desk, question, true).text().strip());
+                ChatApi.CHAT.ask(desk, question, true).text().strip());
     }
 
     @Test
     void aTrainedRerankerPutsTheAnswerFirst() throws Exception {
         String model = "hf.co/cross-encoder/ms-marco-MiniLM-L6-v2";
         PublishedModels.require(model);
-        home.command(home.desk, "pull", model);
-        ObjectNode request = Program.JSON.createObjectNode().put("model", model).put("query", "What do bees make?");
+        desk.command("pull", model);
+        ObjectNode request =
+                Checkout.JSON.createObjectNode().put("model", model).put("query", "What do bees make?");
         request.putArray("documents")
                 .add("Oslo lies in Norway.")
                 .add("Bees make honey from nectar.")
@@ -119,10 +126,10 @@ final class ReadmeIT {
 
     @Test
     void damagedWeightsAreFoundAndFetchedAgain() throws Exception {
-        String model = Program.MODEL.getFileName().toString();
-        home.command(home.desk, "pull", Program.MODEL.toString());
+        String model = Checkout.MODEL.getFileName().toString();
+        desk.command("pull", Checkout.MODEL.toString());
         JsonNode before = complete(model, "Once upon a time", 16).required("choices");
-        byte[] right = Files.readAllBytes(Program.MODEL);
+        byte[] right = Files.readAllBytes(Checkout.MODEL);
         Path copy = laptopsFileOf(right.length);
         byte[] held = Files.readAllBytes(copy); // The laptop may have only its own layers so far.
         int[] places = IntStream.iterate(right.length / 8, at -> at < right.length, at -> at + 200_000)
@@ -134,11 +141,11 @@ final class ReadmeIT {
                 file.write(~right[at]);
             }
         }
-        try (var api = new Streams(JoinIT.api(home.desk), 16, false, model)) {
+        try (var api = new Streams(desk.api(), 16, false, model)) {
             api.beginAndLeave(); // An idle machine may not look before its hourly pass.
         }
-        home.laptop.awaitLog("is damaged");
-        Program.await(
+        laptop.awaitLog("is damaged");
+        Testbed.await(
                 () -> {
                     try {
                         byte[] now = Files.readAllBytes(laptopsFileOf(right.length));
@@ -147,15 +154,15 @@ final class ReadmeIT {
                         return false;
                     }
                 },
-                home::logs);
-        assertEquals(before, complete(model, "Once upon a time", 16).path("choices"), home::logs);
+                testbed::said);
+        assertEquals(before, complete(model, "Once upon a time", 16).path("choices"), testbed::said);
     }
 
     /** A file moves to the second folder when it is whole, and back when it is damaged. */
     private static Path laptopsFileOf(long bytes) throws NoSuchFileException {
         return Stream.of("partial", "shards")
                 .flatMap(folder -> Stream.of(directory
-                        .resolve("stores/laptop/node/" + folder)
+                        .resolve("laptop/models_cache/join/node/" + folder)
                         .toFile()
                         .listFiles()))
                 .filter(file -> file.length() == bytes)
@@ -165,15 +172,15 @@ final class ReadmeIT {
     }
 
     private static Streams smol(int tokens) throws Exception {
-        home.command(home.desk, "pull", SMOL);
+        desk.command("pull", SMOL);
         complete(SMOL, "Hello", 1);
-        return new Streams(JoinIT.api(home.desk), tokens, false, SMOL);
+        return new Streams(desk.api(), tokens, false, SMOL);
     }
 
     private static JsonNode complete(String model, String prompt, int tokens) throws Exception {
         return post(
                 "/v1/completions",
-                Program.JSON
+                Checkout.JSON
                         .createObjectNode()
                         .put("model", model)
                         .put("prompt", prompt)
@@ -183,7 +190,7 @@ final class ReadmeIT {
 
     private static JsonNode post(String path, ObjectNode request) throws Exception {
         var reply = new AtomicReference<JsonNode>();
-        ChatApi.send(home.desk, path, request, reply::set);
+        ChatApi.send(desk, path, request, reply::set);
         return reply.get();
     }
 }

@@ -37,10 +37,12 @@ import shoal.verticles.TinyModels;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.lab.Run;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.RoleMembership;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.store.ModelSplitter;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -64,26 +66,26 @@ final class RecentFamiliesIT {
     @TempDir
     private Path directory;
 
-    private final Map<String, Program.Running> nodes = new HashMap<>();
-    private Program program;
+    private final Map<String, Run> nodes = new HashMap<>();
+    private Testbed testbed;
     private String bootstrap;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     @Test
     void answersSurviveTwoStagesAtOnceAMoveAndTheirCoordinator() throws Exception {
-        start(program.seeds(TinyModels.file("qwen35-nextn"), 3), 6);
-        Program.Running first = coordinator("first", "coordinator.model=null");
+        start(Checkout.seeds(testbed, TinyModels.file("qwen35-nextn"), 3), 6);
+        Run first = coordinator("first", "coordinator.model=null");
         first.awaitEvent("swarm_ready");
-        Program.Running second = coordinator("second", "coordinator.standby=true");
+        Run second = coordinator("second", "coordinator.standby=true");
         second.awaitLog("stands by for coordinator");
         try (var streams = streams(first);
                 var successor = streams(second)) {
@@ -91,8 +93,7 @@ final class RecentFamiliesIT {
             assertTrue(streams.counter("shoal_drafted_tokens_total") > 0);
 
             streams.awaitSwarm(now -> Streams.in(now, "standby").size() >= 3);
-            Map<Program.Running, Long> earlier =
-                    nodes.values().stream().collect(Collectors.toMap(node -> node, this::backupsOf));
+            Map<Run, Long> earlier = nodes.values().stream().collect(Collectors.toMap(node -> node, this::backupsOf));
             Streams.UnderWay answers = streams.begin(STREAMS);
             settledStages(first, answers);
             // Answers do not wait for their backups, so the kill does.
@@ -118,7 +119,7 @@ final class RecentFamiliesIT {
     /** Each layer is a stage, so every cut is made, and some lie between nodes. */
     @Test
     void everyFamilyGivesTheTokensOfLlamaCpp() throws Exception {
-        JsonNode models = Program.JSON
+        JsonNode models = Checkout.JSON
                 .readTree(TinyModels.file("qwen35").resolveSibling("references.json"))
                 .path("models");
         for (JsonNode model : models) {
@@ -167,7 +168,7 @@ final class RecentFamiliesIT {
     /** It runs in this JVM, since a process for each model would cost more than all the answers. */
     private Machine coordinatorHere(String model) throws IOException {
         var profile = new ProfileReader()
-                .file(Program.REPOSITORY.resolve("config/coordinator.json"))
+                .file(Checkout.REPOSITORY.resolve("config/coordinator.json"))
                 .storeDirectory(directory.resolve(model))
                 .set("quic.port=0")
                 .set("api.port=0")
@@ -182,13 +183,13 @@ final class RecentFamiliesIT {
     void anAnswerAboutAnImageSurvivesItsLastStageAndItsFirst(int family) throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         JsonNode reference = TinyModels.writeSeeing(family, model);
-        Path seeds = program.seeds(model, 2);
+        Path seeds = Checkout.seeds(testbed, model, 2);
         Files.copy(model.resolveSibling("mmproj-F32.gguf"), seeds.resolve("mmproj-F32.gguf"));
         start(seeds, 4);
         // Its text repeats itself, so with drafts it could end before the kill.
-        Program.Running coordinator = coordinator("first", "coordinator.drafting=false");
+        Run coordinator = coordinator("first", "coordinator.drafting=false");
         coordinator.awaitEvent("swarm_ready");
-        ObjectNode body = Program.JSON
+        ObjectNode body = Checkout.JSON
                 .createObjectNode()
                 .put("temperature", 0)
                 .put("max_tokens", IMAGE_TOKENS)
@@ -212,7 +213,7 @@ final class RecentFamiliesIT {
     }
 
     /** @param lost the stage that is killed during the answer; -1 for none */
-    private Streams.Told chat(Program.Running coordinator, JsonNode body, int lost) throws Exception {
+    private Streams.Told chat(Run coordinator, JsonNode body, int lost) throws Exception {
         var request = HttpRequest.newBuilder(
                         URI.create(coordinator.awaitEvent("ready").path("api").asString() + "/chat/completions"))
                 .header("Content-Type", "application/json")
@@ -227,7 +228,7 @@ final class RecentFamiliesIT {
             Iterator<String> lines =
                     response.filter(line -> line.startsWith("data: {")).iterator();
             while (lines.hasNext()) {
-                chunks.add(Program.JSON.readTree(lines.next().substring("data: ".length())));
+                chunks.add(Checkout.JSON.readTree(lines.next().substring("data: ".length())));
                 if (lost >= 0 && chunks.size() == 20) {
                     stages(coordinator).get(lost).process.destroyForcibly();
                 }
@@ -247,7 +248,7 @@ final class RecentFamiliesIT {
     void theChatTakesAnImage() throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         JsonNode reference = TinyModels.writeSeeing(2, model).at("/prompts/1");
-        Program.Running chat = program.start("chat", "chat", "--model", model.toString(), "--json", "--tokens", "24");
+        Run chat = testbed.on("chat").start("chat", "--model", model.toString(), "--json", "--tokens", "24");
         chat.process
                 .getOutputStream()
                 .write(("/image '" + TinyModels.ofImages("wide.png") + "'\r\nWhat is in the picture?\r\n")
@@ -258,38 +259,39 @@ final class RecentFamiliesIT {
     }
 
     private void start(Path seeds, int count) {
-        bootstrap = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString())
+        bootstrap = testbed.on("rendezvous")
+                .role("rendezvous", "--port", "0", "--seed-dir", seeds.toString())
                 .awaitReady()
                 .toString();
         for (int i = 0; i < count; i++) {
-            var node = program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap, "--log-level=debug");
+            var node =
+                    testbed.on("node" + i).role("node", "--port", "0", "--bootstrap", bootstrap, "--log-level=debug");
             nodes.put(node.awaitEvent("ready").path("id").asString(), node);
         }
     }
 
-    private Program.Running coordinator(String name, String setting) {
+    private Run coordinator(String name, String setting) {
         int awaited = setting.contains("standby") ? 1 : nodes.size();
-        return program.role(
-                name,
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "coordinator.nodes=" + awaited,
-                "--set",
-                setting);
+        return testbed.on(name)
+                .role(
+                        "coordinator",
+                        "--port",
+                        "0",
+                        "--bootstrap",
+                        bootstrap,
+                        "--set",
+                        "coordinator.nodes=" + awaited,
+                        "--set",
+                        setting);
     }
 
-    private static Streams streams(Program.Running coordinator) {
+    private static Streams streams(Run coordinator) {
         return new Streams(coordinator.awaitEvent("ready").path("api").asString(), TOKENS, true).withoutEnd();
     }
 
     /** Returns the nodes that have computed the last stretch of the answers. On a busy machine measured speeds vary, and layers move. */
-    private List<Program.Running> settledStages(Program.Running coordinator, Streams.UnderWay answers)
-            throws InterruptedException {
-        List<Program.Running> before;
+    private List<Run> settledStages(Run coordinator, Streams.UnderWay answers) throws InterruptedException {
+        List<Run> before;
         do {
             before = stages(coordinator);
             answers.awaitAll(LINES_BEFORE_A_LOSS);
@@ -298,7 +300,7 @@ final class RecentFamiliesIT {
     }
 
     /** Counts the snapshots of this stage that have arrived whole at other nodes, from position 256 on. */
-    private long backupsOf(Program.Running stage) {
+    private long backupsOf(Run stage) {
         String id = stage.awaitEvent("ready").path("id").asString();
         return nodes.values().stream()
                 .flatMap(node -> node.errors().stream())
@@ -308,7 +310,7 @@ final class RecentFamiliesIT {
     }
 
     /** The stages of the coordinator's last pipeline. Asking it could take as long as an answer does. */
-    private List<Program.Running> stages(Program.Running coordinator) {
+    private List<Run> stages(Run coordinator) {
         String last = coordinator.errors().stream()
                 .filter(line -> line.contains("INFO  ready: "))
                 .toList()
@@ -322,8 +324,7 @@ final class RecentFamiliesIT {
                 .toList();
     }
 
-    private static void assertRecovered(
-            List<String> undisturbed, List<Streams.Told> told, Program.Running coordinator) {
+    private static void assertRecovered(List<String> undisturbed, List<Streams.Told> told, Run coordinator) {
         assertEquals(undisturbed, told.stream().map(Streams.Told::text).toList(), coordinator::said);
         assertTrue(
                 told.stream()

@@ -29,6 +29,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.TinyModels;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -53,49 +55,49 @@ final class RecoveryIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
     private String base;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
         readers.shutdownNow();
         http.shutdownNow();
-        program.close();
+        testbed.close();
     }
 
     @Test
     void answersSurviveTheirStages() throws Exception {
         long seed = RunSeed.of(getClass());
         var random = new Random(seed);
-        Path seeds = program.seeds(TinyModels.fileOr("qwen35-nextn", Program.MODEL), 2);
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
+        Path seeds = Checkout.seeds(testbed, TinyModels.fileOr("qwen35-nextn", Checkout.MODEL), 2);
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
-        var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "coordinator.nodes=3",
-                Program.WITHOUT_DRAFTS);
-        Map<String, Program.Running> nodes = new HashMap<>();
+        var coordinator = testbed.on("coordinator")
+                .role(
+                        "coordinator",
+                        "--port",
+                        "0",
+                        "--bootstrap",
+                        bootstrap,
+                        "--set",
+                        "coordinator.nodes=3",
+                        Checkout.WITHOUT_DRAFTS);
+        Map<String, Run> nodes = new HashMap<>();
         for (int i = 0; i < 3; i++) {
-            var node = program.role(
-                    "node" + i,
-                    "node",
-                    "--port",
-                    "0",
-                    "--bootstrap",
-                    bootstrap,
-                    "--set",
-                    "compute.kernels=" + (i == 1 ? "vector" : "auto"));
+            var node = testbed.on("node" + i)
+                    .role(
+                            "node",
+                            "--port",
+                            "0",
+                            "--bootstrap",
+                            bootstrap,
+                            "--set",
+                            "compute.kernels=" + (i == 1 ? "vector" : "auto"));
             nodes.put(node.awaitEvent("ready").path("id").asString(), node);
         }
         base = coordinator.awaitEvent("ready").path("api").asString();
@@ -176,7 +178,7 @@ final class RecoveryIT {
     }
 
     /** The nodes that computed the last token, each with the kernels that it has; all of them compute the same bits. */
-    private void checkWhoAnswered(JsonNode run, Program.Running dead) throws Exception {
+    private void checkWhoAnswered(JsonNode run, Run dead) throws Exception {
         Map<String, String> kernels = new HashMap<>();
         JSON.readTree(http.send(
                                 HttpRequest.newBuilder(URI.create(base + "/shoal/nodes"))
@@ -198,7 +200,7 @@ final class RecoveryIT {
         }
     }
 
-    private static String text(String body, Program.Running coordinator) {
+    private static String text(String body, Run coordinator) {
         JsonNode answer = JSON.readTree(body);
         assertTrue(answer.path("choices").path(0).path("text").isString(), () -> body + "\n" + coordinator.said());
         return answer.path("choices").get(0).path("text").asString();

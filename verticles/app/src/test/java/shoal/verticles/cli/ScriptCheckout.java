@@ -36,7 +36,7 @@ final class ScriptCheckout {
                 "config/build/build.sh",
                 "config/build/tools.sh",
                 "config/package/start.sh")) {
-            write(script, Files.readString(Program.REPOSITORY.resolve(script)));
+            write(script, Files.readString(Checkout.REPOSITORY.resolve(script)));
         }
         Path usual = Files.createDirectory(folder.resolve("usual"));
         for (String name : USUAL.split(" ")) {

@@ -119,7 +119,7 @@ final class ScriptedModel {
     }
 
     private void write(Path file) throws IOException {
-        Gguf stories = GgufReader.read(MemorySegment.ofArray(Files.readAllBytes(Program.MODEL)));
+        Gguf stories = GgufReader.read(MemorySegment.ofArray(Files.readAllBytes(Checkout.MODEL)));
         tokens.addAll(List.of(stories.requiredTexts("tokenizer.ggml.tokens")));
         Arrays.stream(stories.ints("tokenizer.ggml.token_type")).forEach(types::add);
         script();

@@ -14,6 +14,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** Ten nodes, of which one after another is killed: answers go on, and every shard has its copies again. */
@@ -30,35 +32,28 @@ final class SelfHealingIT {
     @TempDir
     private Path directory;
 
-    private Program program;
-    private final Map<String, Program.Running> nodes = new HashMap<>();
+    private Testbed testbed;
+    private final Map<String, Run> nodes = new HashMap<>();
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     @Test
     void everyShardKeepsItsCopiesThoughNodesAreKilled() throws Exception {
         long seed = RunSeed.of(getClass());
         var random = new Random(seed);
-        Path seeds = program.seeds(Program.MODEL, SHARDS);
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
+        Path seeds = Checkout.seeds(testbed, Checkout.MODEL, SHARDS);
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
-        var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "coordinator.nodes=" + NODES);
+        var coordinator = testbed.on("coordinator")
+                .role("coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=" + NODES);
         for (int i = 0; i < NODES; i++) {
             start("node" + i, bootstrap);
         }
@@ -81,7 +76,7 @@ final class SelfHealingIT {
     }
 
     private void start(String name, String bootstrap) {
-        var node = program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
+        var node = testbed.on(name).role("node", "--port", "0", "--bootstrap", bootstrap);
         nodes.put(node.awaitEvent("ready").path("id").asString(), node);
     }
 

@@ -24,6 +24,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -42,58 +44,58 @@ final class SeveralModelsIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
         http.shutdownNow();
-        program.close();
+        testbed.close();
     }
 
     @Test
     void eitherDoorLeadsToBoth() throws Exception {
         Path seeds = Files.createDirectories(directory.resolve("seeds"));
         var models = new LinkedHashMap<String, Path>();
-        models.put("stories-q8_0", Files.copy(Program.MODEL, seeds.resolve("stories-q8_0.gguf")));
+        models.put("stories-q8_0", Files.copy(Checkout.MODEL, seeds.resolve("stories-q8_0.gguf")));
         Path trained = shared().resolve("models/stories-moe-q8_0.gguf");
         if (Files.exists(trained)) {
             models.put("stories-moe-q8_0", Files.copy(trained, seeds.resolve("stories-moe-q8_0.gguf")));
         } else {
             Path random = seeds.resolve("random.gguf");
-            var made = program.run(
-                    "made", "make-model", "--like", "llama-tiny", "--type", "Q8_0", "--out", random.toString());
+            var made = testbed.on("made")
+                    .attempt("make-model", "--like", "llama-tiny", "--type", "Q8_0", "--out", random.toString());
             assertEquals(0, made.awaitExit(), made::said);
             models.put("random", random);
         }
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
-        var coordinators = new LinkedHashMap<String, Program.Running>();
+        var coordinators = new LinkedHashMap<String, Run>();
         for (String model : models.keySet()) {
             coordinators.put(
                     model,
-                    program.role(
-                            "coordinator-" + model,
-                            "coordinator",
-                            "--port",
-                            "0",
-                            "--bootstrap",
-                            bootstrap,
-                            "--model",
-                            model + ".gguf",
-                            "--set",
-                            "coordinator.nodes=2"));
+                    testbed.on("coordinator-" + model)
+                            .role(
+                                    "coordinator",
+                                    "--port",
+                                    "0",
+                                    "--bootstrap",
+                                    bootstrap,
+                                    "--model",
+                                    model + ".gguf",
+                                    "--set",
+                                    "coordinator.nodes=2"));
         }
         for (String name : List.of("one", "two")) {
-            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
+            testbed.on(name).role("node", "--port", "0", "--bootstrap", bootstrap);
         }
         var names = new LinkedHashMap<String, Path>(); // as the swarm calls them
         var doors = new ArrayList<String>();
-        for (Map.Entry<String, Program.Running> each : coordinators.entrySet()) {
+        for (Map.Entry<String, Run> each : coordinators.entrySet()) {
             names.put(each.getValue().awaitEvent("swarm_ready").path("model").asString(), models.get(each.getKey()));
             doors.add(each.getValue().awaitEvent("ready").path("api").asString());
         }
@@ -130,18 +132,18 @@ final class SeveralModelsIT {
                     answer.path("choices").path(0).path("text").asString(),
                     () -> model + " at " + door);
         }
-        var alone = program.run(
-                "alone",
-                "generate",
-                "--model",
-                file.toString(),
-                "--prompt",
-                PROMPT,
-                "--tokens",
-                String.valueOf(TOKENS),
-                "--temperature",
-                "0",
-                "--json");
+        var alone = testbed.on("alone")
+                .attempt(
+                        "generate",
+                        "--model",
+                        file.toString(),
+                        "--prompt",
+                        PROMPT,
+                        "--tokens",
+                        String.valueOf(TOKENS),
+                        "--temperature",
+                        "0",
+                        "--json");
         String text = alone.json().path("text").asString();
         assertNotEquals("", text, alone::said);
         try (var streams = new Streams(door, TOKENS, false, model);
@@ -180,7 +182,7 @@ final class SeveralModelsIT {
         String named = System.getenv("SHOAL_SHARED");
         return named != null
                 ? Path.of(named)
-                : Objects.requireNonNull(Program.REPOSITORY.toAbsolutePath().getParent())
+                : Objects.requireNonNull(Checkout.REPOSITORY.toAbsolutePath().getParent())
                         .resolve("shared");
     }
 
@@ -189,7 +191,7 @@ final class SeveralModelsIT {
                 .timeout(BOUND)
                 .build();
         var ready = new HashSet<String>();
-        Program.await(
+        Testbed.await(
                 () -> {
                     ready.clear();
                     JSON.readTree(http.send(ask, HttpResponse.BodyHandlers.ofString())

@@ -16,6 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.ThrowingSupplier;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** The coordinator dies, or freezes and wakes up again, while answers are under way: the other one goes on with them. */
@@ -36,21 +38,21 @@ final class StandbyIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     private String bootstrap;
-    private Program.Running first;
-    private Program.Running second;
+    private Run first;
+    private Run second;
 
     private final long seed = RunSeed.of(getClass());
     private final Random random = new Random(seed);
@@ -62,29 +64,29 @@ final class StandbyIT {
 
     /** Two nodes, a coordinator, and one that stands by. */
     private void swarm() {
-        Path seeds = program.seeds(Program.MODEL, 2);
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
+        Path seeds = Checkout.seeds(testbed, Checkout.MODEL, 2);
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         bootstrap = rendezvous.awaitReady().toString();
-        first = program.role(
-                "first",
-                "coordinator",
-                "--port",
-                "0",
-                Program.WITHOUT_DRAFTS,
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "coordinator.nodes=2");
+        first = testbed.on("first")
+                .role(
+                        "coordinator",
+                        "--port",
+                        "0",
+                        Checkout.WITHOUT_DRAFTS,
+                        "--bootstrap",
+                        bootstrap,
+                        "--set",
+                        "coordinator.nodes=2");
         for (int i = 0; i < 2; i++) {
-            program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap);
+            testbed.on("node" + i).role("node", "--port", "0", "--bootstrap", bootstrap);
         }
         first.awaitEvent("swarm_ready");
         second = standBy("second");
     }
 
-    private Program.Running standBy(String name) {
-        Program.Running standby = program.role(
-                name, "coordinator", "--port", "0", Program.WITHOUT_DRAFTS, "--bootstrap", bootstrap, "--standby");
+    private Run standBy(String name) {
+        Run standby = testbed.on(name)
+                .role("coordinator", "--port", "0", Checkout.WITHOUT_DRAFTS, "--bootstrap", bootstrap, "--standby");
         standby.awaitLog("stands by for coordinator");
         return standby;
     }
@@ -117,10 +119,10 @@ final class StandbyIT {
 
     /** On a busy machine the answers may end before the kill reaches their coordinator. The successor is the next victim then. */
     private void aNewStandbyTakesOverInTheMiddleOfAnswers(List<String> undisturbed) throws Exception {
-        Program.Running victim = first;
+        Run victim = first;
         for (int round = 1; ; round++) {
             assertTrue(round <= MOST_KILLS, "no kill met an answer on its way");
-            Program.Running successor = standBy("successor" + round);
+            Run successor = standBy("successor" + round);
             try (var atVictim = new Streams(api(victim), TOKENS, true);
                     var atSuccessor = new Streams(api(successor), TOKENS, true)) {
                 Streams.UnderWay answers = atVictim.begin(STREAMS);
@@ -165,10 +167,7 @@ final class StandbyIT {
 
     /** Returns whether the successor has gone on with one of the answers. */
     private boolean assertSame(
-            List<String> undisturbed,
-            ThrowingSupplier<List<Streams.Told>> rest,
-            Program.Running successor,
-            Program.Running before) {
+            List<String> undisturbed, ThrowingSupplier<List<Streams.Told>> rest, Run successor, Run before) {
         Supplier<String> logs = () -> "seed " + seed + "\n" + before.said() + "\n--- successor\n" + successor.said();
         List<Streams.Told> told = assertDoesNotThrow(rest, logs);
         assertEquals(undisturbed, told.stream().map(Streams.Told::text).toList(), logs);
@@ -191,7 +190,7 @@ final class StandbyIT {
         return told.stream().anyMatch(Streams.Told::resumed);
     }
 
-    private static String api(Program.Running coordinator) {
+    private static String api(Run coordinator) {
         return coordinator.awaitEvent("ready").path("api").asString();
     }
 }

@@ -25,10 +25,10 @@ final class StartIT {
     @Test
     void whoEndsAtOnceLeavesNoFilesBehind() throws IOException {
         Path temporary = Files.createDirectory(directory.resolve("temporary"));
-        try (var program = new Program(directory)) {
-            program.environment("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
+        try (var testbed = Checkout.processes(directory)) {
+            testbed.variable("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
             for (int i = 0; i < TIMES; i++) {
-                var help = program.startPlainly("help", "fetch", "--help");
+                var help = testbed.on("help").launch(Checkout.plainly("fetch", "--help"));
                 assertEquals(0, help.awaitExit(), help::said);
             }
         }
@@ -40,9 +40,10 @@ final class StartIT {
     /** Containers and services have none, and there the JVM takes each letter beyond ASCII for others. */
     @Test
     void wordsAreRightWithoutALocale() {
-        try (var program = new Program(directory)) {
-            program.environment("LC_ALL", "C");
-            var tokenize = program.startPlainly("tokenize", "tokenize", "--model", Program.MODEL.toString(), "Zoë");
+        try (var testbed = Checkout.processes(directory)) {
+            testbed.variable("LC_ALL", "C");
+            var tokenize = testbed.on("tokenize")
+                    .launch(Checkout.plainly("tokenize", "--model", Checkout.MODEL.toString(), "Zoë"));
             assertEquals(0, tokenize.awaitExit(), tokenize::said);
             assertEquals("1 680 964 1021", tokenize.out().strip()); // as llama.cpp has it
         }
@@ -52,9 +53,9 @@ final class StartIT {
     @Test
     void aRoleLeavesInOrder() throws IOException {
         Path temporary = Files.createDirectory(directory.resolve("temporary"));
-        try (var program = new Program(directory)) {
-            program.environment("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
-            var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--set", "log.level=debug");
+        try (var testbed = Checkout.processes(directory)) {
+            testbed.variable("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
+            var rendezvous = testbed.on("rendezvous").role("rendezvous", "--port", "0", "--set", "log.level=debug");
             rendezvous.awaitReady();
             assertEquals(List.of(), List.of(temporary.toFile().list()), "a kill would leave these behind");
             rendezvous.closeInput();

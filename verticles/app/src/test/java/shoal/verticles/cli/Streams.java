@@ -18,11 +18,13 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import shoal.verticles.testbed.Computer;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -42,7 +44,7 @@ final class Streams implements AutoCloseable {
     private final String model;
     private String moreFields = "";
     private IntFunction<String> prompts = number -> "Once upon a time number " + number;
-    private final ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor();
+    private final ExecutorService readers;
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
@@ -115,6 +117,23 @@ final class Streams implements AutoCloseable {
 
     /** @param resumable whether answers go on for a while when the connection breaks */
     Streams(String base, int tokens, boolean resumable, String model) {
+        this(base, tokens, resumable, model, Thread.ofVirtual().factory());
+    }
+
+    /** On a switch only {@link #begin} reaches the machine, since the other methods ask on their caller's thread. */
+    Streams(Computer machine, int tokens) {
+        this(machine.api(), tokens, false, "default", machine.threads());
+    }
+
+    /** One greedy answer. */
+    static String answer(Computer machine, int tokens) throws Exception {
+        try (var client = new Streams(machine, tokens)) {
+            return client.begin(1).texts().getFirst();
+        }
+    }
+
+    private Streams(String base, int tokens, boolean resumable, String model, ThreadFactory threads) {
+        readers = Executors.newThreadPerTaskExecutor(threads);
         this.base = base;
         this.tokens = tokens;
         this.resumable = resumable;

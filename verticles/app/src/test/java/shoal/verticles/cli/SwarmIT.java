@@ -19,6 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
 import shoal.codec.dht.DhtKeys;
 import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** Swarms started role by role, as README shows it, and what a program hears that joins their event bus. */
@@ -28,16 +30,16 @@ final class SwarmIT {
     @TempDir
     private Path directory;
 
-    private Program program;
+    private Testbed testbed;
 
     @BeforeEach
     void open() {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
     }
 
     @AfterEach
     void close() {
-        program.close();
+        testbed.close();
     }
 
     /** A seed directory with one unsplit model is enough: the coordinator cuts it, and each node fetches its layers only. */
@@ -46,35 +48,33 @@ final class SwarmIT {
     @Tag("roles")
     void anUnsplitModelIsCutByLayersOverIpv6BehindASecret() throws Exception {
         Path seeds = Files.createDirectories(directory.resolve("seeds"));
-        Files.copy(Program.MODEL, seeds.resolve("stories.gguf"));
+        Files.copy(Checkout.MODEL, seeds.resolve("stories.gguf"));
         Path secret = Files.writeString(directory.resolve("secret"), "correct horse battery staple\n");
         String[] insider = with(ON_IPV6, "--set", "cluster.secretFile=" + secret);
-        var rendezvous = program.role("rendezvous", "rendezvous", with(insider, "--seed-dir", seeds.toString()));
+        var rendezvous = testbed.on("rendezvous").role("rendezvous", with(insider, "--seed-dir", seeds.toString()));
         String bootstrap = rendezvous.awaitReady().toString();
         assertTrue(bootstrap.startsWith("["), bootstrap);
         String[] joining = with(insider, "--bootstrap", bootstrap);
         for (String name : List.of("one", "two")) {
-            program.role(name, "node", joining);
+            testbed.on(name).role("node", joining);
         }
-        var coordinator = program.role("coordinator", "coordinator", with(joining, "--set", "coordinator.nodes=2"));
+        var coordinator = testbed.on("coordinator").role("coordinator", with(joining, "--set", "coordinator.nodes=2"));
         String at = coordinator.awaitReady().toString();
         coordinator.awaitEvent("swarm_ready");
         String[] question = {"--prompt", "Once", "--tokens", "8", "--temperature", "0", "--json", "--logprobs", "2"};
-        var there = program.run(
-                "there",
-                Stream.concat(
+        var there = testbed.on("there")
+                .attempt(Stream.concat(
                                 Stream.of("generate", "--at", at, "--secret-file", secret.toString()),
                                 Stream.of(question))
                         .toArray(String[]::new));
-        var here = program.run(
-                "here",
-                Stream.concat(Stream.of("generate", "--model", Program.MODEL.toString()), Stream.of(question))
+        var here = testbed.on("here")
+                .attempt(Stream.concat(Stream.of("generate", "--model", Checkout.MODEL.toString()), Stream.of(question))
                         .toArray(String[]::new));
         assertEquals(0, there.awaitExit(), there::said);
         assertEquals(here.json(), there.json());
         for (String name : List.of("one", "two")) {
-            JsonNode file = program.run(
-                            "ls-" + name,
+            JsonNode file = testbed.on("ls-" + name)
+                    .attempt(
                             "ls",
                             "--store",
                             directory.resolve(name + "/models_cache").toString(),
@@ -94,7 +94,7 @@ final class SwarmIT {
     private void aThirdNodeTakesSomeOver(String[] joining, String base) throws Exception {
         try (var streams = new Streams(base, 8)) {
             List<String> before = streams.begin(1).texts();
-            program.role("three", "node", joining);
+            testbed.on("three").role("node", joining);
             JsonNode swarm =
                     streams.awaitSwarm(now -> Streams.in(now, "serving").size() == 3 && layers(now) == 8);
             assertTrue(swarm.path("ready").asBoolean(), swarm.toString());
@@ -119,63 +119,65 @@ final class SwarmIT {
         Path seeds = split(2);
         String bootstrap = "127.0.0.1:" + freePort();
         Path damaged = damagedShard(seeds, "node");
-        var early = program.role("node", "node", "--set", "bootstrap=" + bootstrap, "--set", "torrent.autoLoad=false");
+        var early =
+                testbed.on("node").role("node", "--set", "bootstrap=" + bootstrap, "--set", "torrent.autoLoad=false");
         early.awaitLog("waiting up to 120 s for [" + bootstrap + "]");
-        var rendezvous = program.role(
-                "rendezvous",
-                "rendezvous",
-                "--port",
-                bootstrap.substring(bootstrap.indexOf(':') + 1),
-                "--seed-dir",
-                seeds.toString());
-        var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                "/ip4/127.0.0.1/tcp/" + bootstrap.substring(bootstrap.indexOf(':') + 1));
+        var rendezvous = testbed.on("rendezvous")
+                .role(
+                        "rendezvous",
+                        "--port",
+                        bootstrap.substring(bootstrap.indexOf(':') + 1),
+                        "--seed-dir",
+                        seeds.toString());
+        var coordinator = testbed.on("coordinator")
+                .role(
+                        "coordinator",
+                        "--port",
+                        "0",
+                        "--bootstrap",
+                        "/ip4/127.0.0.1/tcp/" + bootstrap.substring(bootstrap.indexOf(':') + 1));
         String at = coordinator.awaitReady().toString();
         coordinator.awaitEvent("swarm_ready");
 
-        var there = program.run(
-                "there", "generate", "--at", at, "--prompt", "Once", "--tokens", "8", "--temperature", "0", "--json");
-        var here = program.run(
-                "here",
-                "generate",
-                "--model",
-                Program.MODEL.toString(),
-                "--prompt",
-                "Once",
-                "--tokens",
-                "8",
-                "--temperature",
-                "0",
-                "--json");
+        var there = testbed.on("there")
+                .attempt("generate", "--at", at, "--prompt", "Once", "--tokens", "8", "--temperature", "0", "--json");
+        var here = testbed.on("here")
+                .attempt(
+                        "generate",
+                        "--model",
+                        Checkout.MODEL.toString(),
+                        "--prompt",
+                        "Once",
+                        "--tokens",
+                        "8",
+                        "--temperature",
+                        "0",
+                        "--json");
         assertEquals(0, there.awaitExit(), there::said);
         assertEquals(here.json(), there.json());
         assertEquals(-1, Files.mismatch(seeds.resolve("shard-0.gguf"), damaged), "the damaged shard was fetched anew");
-        var tooLong = program.run("there", "generate", "--at", at, "--prompt", "Once", "--tokens", "5000");
+        var tooLong = testbed.on("there").attempt("generate", "--at", at, "--prompt", "Once", "--tokens", "5000");
         assertOneLine(tooLong, "context length is 512");
 
         Path poorShards = Files.createDirectories(directory.resolve("poor/models_cache/shards"));
         Files.copy(seeds.resolve("shard-0.gguf"), poorShards.resolve("shard-0.gguf"));
-        var poor = program.role(
-                "poor",
-                "node",
-                "--port",
-                "0",
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "torrent.enabled=false",
-                "--set",
-                "torrent.autoLoad=false",
-                "--set",
-                "compute.memoryBytes=1000");
+        var poor = testbed.on("poor")
+                .role(
+                        "node",
+                        "--port",
+                        "0",
+                        "--bootstrap",
+                        bootstrap,
+                        "--set",
+                        "torrent.enabled=false",
+                        "--set",
+                        "torrent.autoLoad=false",
+                        "--set",
+                        "compute.memoryBytes=1000");
         poor.awaitReady();
         String node = id(early);
-        var taken = program.run("taken", "rendezvous", "--port", bootstrap.substring(bootstrap.indexOf(':') + 1));
+        var taken =
+                testbed.on("taken").attempt("rendezvous", "--port", bootstrap.substring(bootstrap.indexOf(':') + 1));
         assertOneLine(taken, "cannot be used: Address already in use. Choose another with --port");
         try (var member = BusMember.join(rendezvous.awaitReady(), "shoal", null)) {
             envelopes(member, node, id(poor), id(coordinator), here.json());
@@ -265,35 +267,42 @@ final class SwarmIT {
         assertEquals("error", notItsJob.path("status").asString(), notItsJob::toString);
     }
 
-    private void strangersStayOut(Program.Running rendezvous, String at, Path secret) throws IOException {
+    private void strangersStayOut(Run rendezvous, String at, Path secret) throws IOException {
         Path other = Files.writeString(directory.resolve("other"), "another horse, another staple\n");
         String bootstrap = rendezvous.awaitReady().toString();
-        var wrong = program.role(
-                "wrong", "node", with(ON_IPV6, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + other));
+        var wrong = testbed.on("wrong")
+                .role("node", with(ON_IPV6, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + other));
         assertOneLine(wrong, "secret");
-        var none = program.role("none", "node", with(ON_IPV6, "--bootstrap", bootstrap));
+        var none = testbed.on("none").role("node", with(ON_IPV6, "--bootstrap", bootstrap));
         assertOneLine(none, "secret");
-        var elsewhere = program.role(
-                "elsewhere",
-                "node",
-                with(ON_IPV6, "--bootstrap", bootstrap, "--cluster", "barn", "--set", "cluster.secretFile=" + secret));
+        var elsewhere = testbed.on("elsewhere")
+                .role(
+                        "node",
+                        with(
+                                ON_IPV6,
+                                "--bootstrap",
+                                bootstrap,
+                                "--cluster",
+                                "barn",
+                                "--set",
+                                "cluster.secretFile=" + secret));
         assertOneLine(elsewhere, "serves cluster 'shoal', not 'barn'");
-        var told = program.run(
-                "told",
-                "generate",
-                "--at",
-                at,
-                "--secret-file",
-                secret.toString(),
-                "--prompt",
-                "Once",
-                "--tokens",
-                "4",
-                "--temperature",
-                "0");
+        var told = testbed.on("told")
+                .attempt(
+                        "generate",
+                        "--at",
+                        at,
+                        "--secret-file",
+                        secret.toString(),
+                        "--prompt",
+                        "Once",
+                        "--tokens",
+                        "4",
+                        "--temperature",
+                        "0");
         assertEquals(0, told.awaitExit(), told::said);
         assertEquals(" upon a time,", told.out());
-        assertOneLine(program.run("untold", "generate", "--at", at, "--prompt", "Once"), "secret");
+        assertOneLine(testbed.on("untold").attempt("generate", "--at", at, "--prompt", "Once"), "secret");
         try (var member = BusMember.join(rendezvous.awaitReady(), "shoal", ClusterSecret.read(secret))) {
             assertEquals(
                     "rendezvous",
@@ -310,19 +319,19 @@ final class SwarmIT {
     void aKilledNodeGoesOnWithWhatItHad() throws IOException {
         Path seeds = split(1);
         long size = Files.size(seeds.resolve("shard-0.gguf"));
-        var rendezvous = program.role(
-                "rendezvous",
-                "rendezvous",
-                "--port",
-                "0",
-                "--seed-dir",
-                seeds.toString(),
-                "--set",
-                "upload.bytesPerSecond=1500000");
+        var rendezvous = testbed.on("rendezvous")
+                .role(
+                        "rendezvous",
+                        "--port",
+                        "0",
+                        "--seed-dir",
+                        seeds.toString(),
+                        "--set",
+                        "upload.bytesPerSecond=1500000");
         String bootstrap = rendezvous.awaitReady().toString();
         try (var member = BusMember.join(rendezvous.awaitReady(), "shoal", null)) {
             String[] options = {"--port", "0", "--bootstrap", bootstrap};
-            var first = program.role("node", "node", options);
+            var first = testbed.on("node").role("node", options);
             first.awaitReady();
             member.begin(id(first), request("LOAD_SHARD", "{\"shard_id\":0}"));
             first.awaitEvent("progress", event -> event.path("verified").asLong() > size / 3);
@@ -330,7 +339,7 @@ final class SwarmIT {
             long verified = first.last("progress").path("verified").asLong();
             assertTrue(verified < size, "killed too late to see it resume");
 
-            var second = program.role("node", "node", options);
+            var second = testbed.on("node").role("node", options);
             second.awaitReady();
             assertEquals(id(first), id(second), "the same directory is the same node");
             JsonNode loaded = member.send(id(second), request("LOAD_SHARD", "{\"shard_id\":0}"));
@@ -345,8 +354,8 @@ final class SwarmIT {
             assertEquals(-1, Files.mismatch(seeds.resolve("shard-0.gguf"), file));
         }
         Path key = directory.resolve("stranger.pem");
-        var push =
-                program.run("push", "push", Program.MODEL.toString(), "--to", bootstrap, "--identity", key.toString());
+        var push = testbed.on("push")
+                .attempt("push", Checkout.MODEL.toString(), "--to", bootstrap, "--identity", key.toString());
         assertOneLine(push, "this key may not push here. Add ");
     }
 
@@ -354,8 +363,8 @@ final class SwarmIT {
 
     private Path split(int shards) {
         Path seeds = directory.resolve("seeds");
-        var split = program.run(
-                "split", "split", Program.MODEL.toString(), "--shards", "" + shards, "--out", seeds.toString());
+        var split = testbed.on("split")
+                .attempt("split", Checkout.MODEL.toString(), "--shards", "" + shards, "--out", seeds.toString());
         assertEquals(0, split.awaitExit(), split::said);
         return seeds;
     }
@@ -368,7 +377,7 @@ final class SwarmIT {
         return Files.write(shards.resolve("shard-0.gguf"), bytes);
     }
 
-    private static String id(Program.Running role) {
+    private static String id(Run role) {
         return role.awaitEvent("ready").path("id").asString();
     }
 
@@ -381,7 +390,7 @@ final class SwarmIT {
         return Stream.concat(Stream.of(common), Stream.of(more)).toArray(String[]::new);
     }
 
-    private static void assertOneLine(Program.Running ended, String text) {
+    private static void assertOneLine(Run ended, String text) {
         assertFalse(ended.awaitExit() == 0, ended::said);
         List<String> complaints = ended.errors().stream()
                 .filter(line -> line.startsWith("shoal: "))

@@ -19,7 +19,7 @@ final class TorrentClientsIT {
 
     @Test
     void clientsTakeAndGive() throws Exception {
-        run(Program.MODEL);
+        run(Checkout.MODEL);
     }
 
     @Test
@@ -39,14 +39,14 @@ final class TorrentClientsIT {
                 directory,
                 Map.of(
                         "SHOAL_COMMAND",
-                        Program.JSON.writeValueAsString(Program.launcher()),
+                        Checkout.JSON.writeValueAsString(Checkout.launcher()),
                         "SHOAL_MODEL",
                         model.toString(),
                         "NEW_ARIA2",
                         BrowserPrograms.installedByCi("aria2-1.37.0/bin/aria2c").toString()),
                 BrowserPrograms.offline(
                         "/usr/bin/python3",
-                        Program.REPOSITORY
+                        Checkout.REPOSITORY
                                 .resolve("verticles/app/src/test/torrents/test_clients.py")
                                 .toString()));
         assertTrue(report.contains("\nRan 9 tests"), report);

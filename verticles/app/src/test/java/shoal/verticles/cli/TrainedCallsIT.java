@@ -37,7 +37,7 @@ final class TrainedCallsIT {
     private static final String SYSTEM =
             "You are a helpful assistant with tools. To use them, respond with <|tool_call|> and a JSON list.";
 
-    private static final JsonNode TOOLS = Program.JSON.readTree("""
+    private static final JsonNode TOOLS = Checkout.JSON.readTree("""
             [{"name": "weather", "description": "Get the weather in a city",
               "parameters": {"type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]}},
              {"name": "add", "description": "Add two numbers",
@@ -83,7 +83,7 @@ final class TrainedCallsIT {
             JsonNode arguments = call.path(key);
             return new Call(
                     call.path("name").asString(),
-                    arguments.isString() ? Program.JSON.readTree(arguments.asString()) : arguments);
+                    arguments.isString() ? Checkout.JSON.readTree(arguments.asString()) : arguments);
         }
     }
 
@@ -100,7 +100,7 @@ final class TrainedCallsIT {
         }
 
         ObjectNode request(String task) {
-            ObjectNode body = Program.JSON.createObjectNode().put("stream", false);
+            ObjectNode body = Checkout.JSON.createObjectNode().put("stream", false);
             ArrayNode messages = body.putArray(this == RESPONSES ? "input" : "messages");
             if (this == MESSAGES) {
                 body.put("system", SYSTEM);
@@ -166,23 +166,13 @@ final class TrainedCallsIT {
 
     private void assertEveryCallComesBack(String model) throws IOException {
         PublishedModels.require(model);
-        try (var program = new Program(directory);
+        try (var testbed = Checkout.processes(directory);
                 var http = HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
                         .build()) {
-            var up = program.start(
-                    "up",
-                    "up",
-                    model,
-                    "--port=0",
-                    "--store=store",
-                    "--listen-addr=127.0.0.1",
-                    "--set",
-                    "quic.port=0",
-                    "--set",
-                    "compute.device=cpu");
+            var up = testbed.on("up").up(model, "--store=store", "--set", "quic.port=0", "--set", "compute.device=cpu");
             up.awaitLine("ready on ");
-            String url = up.awaitLine("page and API").replaceFirst(".*(http://[0-9.:]+).*", "$1");
+            String url = up.page().toString();
 
             // The first task goes alone, and leaves the common beginning in the cache.
             List<JsonNode> chats = new ArrayList<>(ask(http, url, Api.CHAT, TASKS.subList(0, 1)));
@@ -216,7 +206,7 @@ final class TrainedCallsIT {
         for (var each : underWay) {
             HttpResponse<String> response = each.orTimeout(10, TimeUnit.MINUTES).join();
             assertEquals(200, response.statusCode(), response::body);
-            answers.add(Program.JSON.readTree(response.body()));
+            answers.add(Checkout.JSON.readTree(response.body()));
         }
         return answers;
     }
@@ -243,12 +233,12 @@ final class TrainedCallsIT {
 
     private static JsonNode objectAt(String text) {
         try {
-            return Program.JSON
+            return Checkout.JSON
                     .reader()
                     .without(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(text);
         } catch (JacksonException noJson) {
-            return Program.JSON.missingNode();
+            return Checkout.JSON.missingNode();
         }
     }
 }

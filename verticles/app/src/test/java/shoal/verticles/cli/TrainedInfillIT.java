@@ -16,6 +16,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** A model that was trained to fill in the middle completes code through each route that editors use. */
@@ -28,31 +29,21 @@ final class TrainedInfillIT {
     @TempDir
     private static Path directory;
 
-    private static Program program;
+    private static Testbed testbed;
     private static String url;
 
     @BeforeAll
     static void serve() throws IOException {
-        program = new Program(directory);
+        testbed = Checkout.processes(directory);
         PublishedModels.require(MODEL);
-        var up = program.start(
-                "up",
-                "up",
-                MODEL,
-                "--port=0",
-                "--store=store",
-                "--listen-addr=127.0.0.1",
-                "--set",
-                "quic.port=0",
-                "--set",
-                "compute.device=cpu");
+        var up = testbed.on("up").up(MODEL, "--store=store", "--set", "quic.port=0", "--set", "compute.device=cpu");
         up.awaitLine("ready on ");
-        url = up.awaitLine("page and API").replaceFirst(".*(http://[0-9.:]+).*", "$1");
+        url = up.page().toString();
     }
 
     @AfterAll
     static void end() {
-        program.close();
+        testbed.close();
     }
 
     private static JsonNode ask(String route, Map<String, ?> fields) throws Exception {
@@ -60,12 +51,12 @@ final class TrainedInfillIT {
         body.putAll(fields);
         var request = HttpRequest.newBuilder(URI.create(url + route))
                 .header("Content-Type", "application/json")
-                .POST(HttpRequest.BodyPublishers.ofString(Program.JSON.writeValueAsString(body)));
+                .POST(HttpRequest.BodyPublishers.ofString(Checkout.JSON.writeValueAsString(body)));
         try (var http =
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
             HttpResponse<String> answer = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
             assertEquals(200, answer.statusCode(), answer::body);
-            return Program.JSON.readTree(answer.body());
+            return Checkout.JSON.readTree(answer.body());
         }
     }
 

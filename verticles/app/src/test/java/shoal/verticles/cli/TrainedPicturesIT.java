@@ -10,6 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.testbed.Computer;
 import tools.jackson.databind.JsonNode;
 
 /** SmolVLM, as Shoal converts it, reads a word and names a colour with transformers' tokens. The coordinator encodes each picture once. */
@@ -17,13 +18,13 @@ import tools.jackson.databind.JsonNode;
 @Tag("pictures")
 final class TrainedPicturesIT {
     private static final String MODEL = "smolvlm:256m";
-    private static final JsonNode CASES = TwoMachines.recorded("pictures");
+    private static final JsonNode CASES = Checkout.recorded("pictures");
 
     @TempDir
     private Path directory;
 
     private static Path picture(JsonNode recorded) {
-        return TwoMachines.trained(recorded.path("picture").asString());
+        return Checkout.trained(recorded.path("picture").asString());
     }
 
     private static ChatApi.Question question(JsonNode recorded) {
@@ -39,21 +40,23 @@ final class TrainedPicturesIT {
         PublishedModels.require(MODEL);
         assertTrue(text(CASES.get(0)).matches("(?is).*ocean.*")
                 && text(CASES.get(1)).contains("green"));
-        try (var home = new TwoMachines(directory, TwoMachines.SPLIT, Program.WITHOUT_DRAFTS)) {
+        try (var testbed = Checkout.processes(directory).withOptions("--set=compute.device=cpu", "--log-level=info")) {
+            var desk = testbed.on("desk").up(Checkout.SPLIT, Checkout.WITHOUT_DRAFTS);
+            var laptop = testbed.on("laptop").join(desk.firstInvitation()).awaitStart();
             Path modelfile =
                     Files.write(directory.resolve("Modelfile"), List.of("FROM " + MODEL, "PARAMETER temperature 0"));
-            home.command(home.desk, "create", MODEL, "-f", modelfile.toString());
+            desk.command("create", MODEL, "-f", modelfile.toString());
             for (JsonNode each : CASES) {
                 for (ChatApi api : ChatApi.values()) {
                     assertEquals(
                             text(each),
-                            api.ask(home.desk, question(each), api.ordinal() % 2 == 0)
+                            api.ask(desk, question(each), api.ordinal() % 2 == 0)
                                     .text()
                                     .strip(),
                             api::name);
                 }
                 ChatApi.send(
-                        home.desk,
+                        desk,
                         ChatApi.CHAT.path,
                         ChatApi.CHAT.request(question(each)),
                         reply -> assertEquals(
@@ -61,8 +64,7 @@ final class TrainedPicturesIT {
                                 reply.at("/usage/prompt_tokens").asInt()));
                 assertEquals(
                         text(each),
-                        home.command(
-                                home.desk,
+                        desk.command(
                                 "run",
                                 MODEL,
                                 picture(each) + " " + each.path("question").asString(),
@@ -71,18 +73,18 @@ final class TrainedPicturesIT {
             JsonNode longer = CASES.get(1);
             assertEquals(
                     text(longer),
-                    home.answerThroughAKill(ChatApi.CHAT.path, ChatApi.CHAT.request(question(longer)))
+                    ChatApi.answerThroughAKill(desk, laptop, ChatApi.CHAT.path, ChatApi.CHAT.request(question(longer)))
                             .strip(),
-                    home::logs);
+                    testbed::said);
             assertEquals(
                     text(longer),
-                    ChatApi.CHAT.ask(home.desk, question(longer), false).text().strip());
-            askOnThePage(home.desk);
+                    ChatApi.CHAT.ask(desk, question(longer), false).text().strip());
+            askOnThePage(desk);
         }
     }
 
-    private void askOnThePage(Program.Running machine) throws Exception {
-        Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
+    private void askOnThePage(Computer machine) throws Exception {
+        Path sources = Checkout.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
         String report = ClientPrograms.run(
                 directory,
@@ -93,8 +95,8 @@ final class TrainedPicturesIT {
                         "--test-reporter=tap",
                         sources.resolve("pictures.test.js").toString(),
                         BrowserPrograms.headlessShell().toString(),
-                        JoinIT.api(machine),
-                        TwoMachines.trained("").toString()));
+                        machine.api(),
+                        Checkout.trained("").toString()));
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }
 }

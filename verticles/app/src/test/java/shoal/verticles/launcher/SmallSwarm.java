@@ -44,7 +44,8 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
@@ -105,7 +106,7 @@ final class SmallSwarm implements AutoCloseable {
         try (var free = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             port = free.getLocalPort();
         }
-        paths.add(new UdpPath(new Endpoint("127.0.0.1", port), UdpPath.Conditions.of(0, delayMillis), 1));
+        paths.add(new UdpPath(new Endpoint("127.0.0.1", port), Conditions.of(0, delayMillis), 1));
         start(
                 Role.NODE,
                 name,

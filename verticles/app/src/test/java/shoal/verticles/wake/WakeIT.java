@@ -24,8 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.verticles.cli.Relaunch;
-import shoal.verticles.lan.Namespaces;
-import shoal.verticles.lan.Namespaces.Program;
+import shoal.verticles.lab.Namespaces;
+import shoal.verticles.lab.Run;
+import shoal.verticles.lab.TestNamespaces;
 import shoal.verticles.store.ModelSplitter;
 
 /**
@@ -51,7 +52,7 @@ class WakeIT {
     @ValueSource(booleans = {false, true})
     void aRequestWakesTheNodeAndASleeperThatWasForgottenComesBack(boolean withEventBus) throws Exception {
         eventBus = withEventBus;
-        try (var made = new Namespaces("far", "near", "sleeper")) {
+        try (var made = TestNamespaces.of("far", "near", "sleeper")) {
             lab = made;
             lab.cable("far", "10.1.0.2/24", "near", "10.1.0.1/24");
             lab.cable("near", "192.168.1.1/24", "sleeper", "192.168.1.2/24");
@@ -64,20 +65,20 @@ class WakeIT {
                     .split(REPOSITORY.resolve("verticles/src/main/resources/models/stories-q8_0.gguf"), 1, seeds, "");
 
             role("near", "rendezvous", "192.168.1.1", "store.seedDirectory=" + seeds);
-            Program node = role("sleeper", "node", "192.168.1.2", "wake.enabled=true");
-            Program coordinator = coordinator();
-            coordinator.await("may sleep");
+            Run node = role("sleeper", "node", "192.168.1.2", "wake.enabled=true");
+            Run coordinator = coordinator();
+            coordinator.awaitNext("may sleep");
             awaitReady(coordinator);
 
-            Program card = sleep(node, coordinator);
-            assertFalse(card.process().waitFor(SLEEP), "nothing but a request wakes the node");
-            String answer = lab.java("far", Ask.class).await("answer");
+            Run card = sleep(node, coordinator);
+            assertFalse(card.process.waitFor(SLEEP), "nothing but a request wakes the node");
+            String answer = lab.java("far", Ask.class).awaitNext("answer");
             assertTrue(answer.startsWith("answer 200"), answer + "\n" + coordinator.output());
-            assertEquals("woken by /192.168.1.1", card.await("woken"));
+            assertEquals("woken by /192.168.1.1", card.awaitNext("woken"));
             tell(answer.substring(0, answer.indexOf(':')));
 
             card = sleep(node, coordinator);
-            Program generate = shoal(
+            Run generate = shoal(
                     "far",
                     "generate",
                     "--at",
@@ -88,26 +89,26 @@ class WakeIT {
                     "Once",
                     "--tokens",
                     "3");
-            card.await("woken");
-            assertEquals(0, generate.process().waitFor(), generate::output);
+            card.awaitNext("woken");
+            assertEquals(0, generate.process.waitFor(), generate::output);
 
             // A new coordinator knows as little of the sleeper as one that has given up asking.
             card = sleep(node, coordinator);
-            coordinator.process().destroyForcibly().waitFor();
+            coordinator.process.destroyForcibly().waitFor();
             coordinator = coordinator();
-            assertFalse(card.process().waitFor(Duration.ofSeconds(15)));
+            assertFalse(card.process.waitFor(Duration.ofSeconds(15)));
             long woken = System.nanoTime();
-            signal("CONT", node.process().pid());
-            node.await("stood still");
-            coordinator.await("INFO  ready: ");
+            signal("CONT", node.process.pid());
+            node.awaitNext("stood still");
+            coordinator.awaitNext("INFO  ready: ");
             tell(String.format(
                     Locale.ROOT, "forgotten, and ready again after %.1f s", (System.nanoTime() - woken) / 1e9));
         }
     }
 
-    private static void awaitReady(Program coordinator) throws InterruptedException {
+    private static void awaitReady(Run coordinator) throws InterruptedException {
         if (!coordinator.output().contains("INFO  ready: ")) {
-            coordinator.await("INFO  ready: ");
+            coordinator.awaitNext("INFO  ready: ");
         }
     }
 
@@ -115,14 +116,13 @@ class WakeIT {
         System.out.println("event bus " + eventBus + ": " + figure);
     }
 
-    private Program sleep(Program node, Program coordinator) throws Exception {
+    private Run sleep(Run node, Run coordinator) throws Exception {
         String mac =
                 lab.run("sleeper", "cat /sys/class/net/near/address").strip().replace(":", "");
-        Program card = lab.java(
-                "sleeper", Card.class, mac, Long.toString(node.process().pid()));
-        card.await("listens");
-        signal("STOP", node.process().pid());
-        coordinator.await("is lost");
+        Run card = lab.java("sleeper", Card.class, mac, Long.toString(node.process.pid()));
+        card.awaitNext("listens");
+        signal("STOP", node.process.pid());
+        coordinator.awaitNext("is lost");
         return card;
     }
 
@@ -132,11 +132,11 @@ class WakeIT {
         }
     }
 
-    private Program coordinator() throws Exception {
+    private Run coordinator() throws Exception {
         return role("far", "coordinator", "10.1.0.2", "coordinator.warmUpSeconds=0");
     }
 
-    private Program role(String machine, String role, String address, String setting) throws Exception {
+    private Run role(String machine, String role, String address, String setting) throws Exception {
         var arguments = new ArrayList<>(List.of(
                 role, "--config", REPOSITORY.resolve("config/" + role + ".json").toString()));
         for (String each : List.of(
@@ -151,9 +151,9 @@ class WakeIT {
                 "compute.device=cpu")) {
             arguments.addAll(List.of("--set", each));
         }
-        Program program = shoal(machine, arguments.toArray(String[]::new));
+        Run program = shoal(machine, arguments.toArray(String[]::new));
         if (role.equals("rendezvous")) {
-            program.await("listens on");
+            program.awaitNext("listens on");
         }
         return program;
     }
@@ -162,7 +162,7 @@ class WakeIT {
         return folder.resolve("secret").toString();
     }
 
-    private Program shoal(String machine, String... arguments) throws IOException {
+    private Run shoal(String machine, String... arguments) throws IOException {
         var command = new ArrayList<>(
                 List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString()));
         command.addAll(Relaunch.FLAGS);

@@ -25,6 +25,7 @@ import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.web.Retries;
 
 /**
@@ -38,7 +39,9 @@ public final class ModelResolver {
     private final HubSettings settings;
     private final ResolveListener listener;
     private final Retries.Sleeper sleeper;
-    private final boolean takesRelativePaths;
+
+    /** Where a relative path begins; null if such a name means no path. */
+    private final @Nullable Path workingDirectory;
 
     /**
      * A folder of safetensors on this machine.
@@ -58,21 +61,25 @@ public final class ModelResolver {
         this(variables, listener, Thread::sleep);
     }
 
+    public ModelResolver(Environment environment, ResolveListener listener) {
+        this(new HubSettings(environment.variables()), listener, Thread::sleep, environment.workingDirectory());
+    }
+
     ModelResolver(Map<String, String> variables, ResolveListener listener, Retries.Sleeper sleeper) {
-        this(new HubSettings(variables), listener, sleeper, true);
+        this(new HubSettings(variables), listener, sleeper, Path.of(""));
     }
 
     private ModelResolver(
-            HubSettings settings, ResolveListener listener, Retries.Sleeper sleeper, boolean takesRelativePaths) {
+            HubSettings settings, ResolveListener listener, Retries.Sleeper sleeper, @Nullable Path workingDirectory) {
         this.settings = settings;
         this.listener = listener;
         this.sleeper = sleeper;
-        this.takesRelativePaths = takesRelativePaths;
+        this.workingDirectory = workingDirectory;
     }
 
     /** For names that were typed in another process. What lies in this one's working directory means nothing to them. */
     public static ModelResolver forClients(Map<String, String> variables, ResolveListener listener) {
-        return new ModelResolver(new HubSettings(variables), listener, Thread::sleep, false);
+        return new ModelResolver(new HubSettings(variables), listener, Thread::sleep, null);
     }
 
     /** Whether the name is a short name or an address on the hub. */
@@ -375,7 +382,10 @@ public final class ModelResolver {
     }
 
     private @Nullable Path existing(String name) throws AccessDeniedException {
-        return takesRelativePaths || new File(name).isAbsolute() ? onDisk(name, settings::path) : null;
+        if (workingDirectory instanceof Path here) {
+            return onDisk(name, typed -> here.resolve(settings.path(typed)));
+        }
+        return new File(name).isAbsolute() ? onDisk(name, settings::path) : null;
     }
 
     /** A folder without a model hides no short name: a project may well be called gemma3. */

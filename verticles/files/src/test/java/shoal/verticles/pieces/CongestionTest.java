@@ -20,7 +20,8 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Prints the table of docs/operate/NETWORK.md. The path is slow, so that it decides and not the processor. */
@@ -47,7 +48,7 @@ class CongestionTest {
         tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
         Metainfo file = Metainfo.of("shard-0.gguf", tree.finish());
         Peer.write(directory.resolve("seeder/shards/shard-0.gguf"), bytes);
-        var conditions = new UdpPath.Conditions(loss, roundTripMillis * 500_000L, BYTES_PER_SECOND, queueBytes);
+        var conditions = new Conditions(loss, roundTripMillis * 500_000L, BYTES_PER_SECOND, queueBytes);
         for (String control : List.of("BBR", "CUBIC")) {
             System.setProperty(QuicEndpoint.CUBIC_PROPERTY, String.valueOf(control.equals("CUBIC")));
             try (Peer seeder = new Peer(directory.resolve("seeder"), "0.0.0.0", Role.NODE, List.of());

@@ -19,7 +19,8 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Local;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 
 /**
  * A path with a rate and a delay: what it allows is what the path itself counts. It is one of 12 MB/s and 50 ms, as between two towns,
@@ -60,7 +61,7 @@ class DelayedPathTest {
         Metainfo file = Metainfo.of("shard-0.gguf", tree.finish());
         Path seeds = directory.resolve("seeder/shards");
         Peer.write(seeds.resolve("shard-0.gguf"), bytes);
-        var conditions = new UdpPath.Conditions(loss, ROUND_TRIP_MILLIS * 500_000L, BYTES_PER_SECOND, QUEUE_BYTES);
+        var conditions = new Conditions(loss, ROUND_TRIP_MILLIS * 500_000L, BYTES_PER_SECOND, QUEUE_BYTES);
         try (Peer seeder = new Peer(directory.resolve("seeder"), "0.0.0.0", Role.NODE, List.of());
                 UdpPath path = new UdpPath(
                         new Endpoint("127.0.0.1", seeder.endpoint.bound().port()), conditions, 1);

@@ -38,7 +38,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Local;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 
@@ -158,7 +159,7 @@ class FaultsTest {
         Metainfo file = metainfo("shard-0.gguf", bytes);
         Peer.write(directory.resolve("seeds/shard-0.gguf"), bytes);
         Peer seeder = peer("seeder", Role.RENDEZVOUS, List.of(), "store.seedDirectory=" + directory.resolve("seeds"));
-        UdpPath path = open(new UdpPath(seeder.endpoint.bound(), UdpPath.Conditions.of(0.05, 50), 11));
+        UdpPath path = open(new UdpPath(seeder.endpoint.bound(), Conditions.of(0.05, 50), 11));
         Peer node = peer("node", Role.NODE, List.of(path.entrance()));
         Local.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
@@ -173,8 +174,7 @@ class FaultsTest {
         Metainfo file = metainfo("shard-0.gguf", bytes);
         Peer.write(directory.resolve("seeds/shard-0.gguf"), bytes);
         Peer origin = peer("origin", Role.RENDEZVOUS, List.of(), "store.seedDirectory=" + directory.resolve("seeds"));
-        UdpPath path =
-                open(new UdpPath(origin.endpoint.bound(), new UdpPath.Conditions(0, 5 * 1_000_000, 8 * MIB, MIB), 3));
+        UdpPath path = open(new UdpPath(origin.endpoint.bound(), new Conditions(0, 5 * 1_000_000, 8 * MIB, MIB), 3));
         var nodes = new ArrayList<Peer>();
         for (int i = 0; i < 6; i++) {
             nodes.add(peer("node" + i, Role.NODE, List.of(path.entrance())));
@@ -197,8 +197,7 @@ class FaultsTest {
         Metainfo file = metainfo("shard-0.gguf", bytes);
         Peer.write(directory.resolve("seeds/shard-0.gguf"), bytes);
         Peer origin = peer("origin", Role.RENDEZVOUS, List.of(), "store.seedDirectory=" + directory.resolve("seeds"));
-        UdpPath path =
-                open(new UdpPath(origin.endpoint.bound(), new UdpPath.Conditions(0, 1_000_000, 2 * MIB, MIB), 3));
+        UdpPath path = open(new UdpPath(origin.endpoint.bound(), new Conditions(0, 1_000_000, 2 * MIB, MIB), 3));
         var nodes = new ArrayList<Peer>();
         for (int i = 0; i < 10; i++) {
             nodes.add(peer("node" + i, Role.NODE, List.of(path.entrance())));

@@ -1,10 +1,12 @@
 package shoal.verticles.environment;
 
+import io.netty.channel.Channel;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import shoal.bridge.cpu.Throttle;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Home;
@@ -16,6 +18,7 @@ import shoal.verticles.identity.LocalSecret;
  * another, and so runs a whole swarm in one JVM.
  *
  * @param workingDirectory the empty path for the process's own, so that messages show paths as they were typed
+ * @param sockets is given each socket on which a machine meets its peers, so that a test can put a bad link there
  */
 public record Environment(
         Map<String, String> variables,
@@ -25,7 +28,8 @@ public record Environment(
         Streams streams,
         Lifetime lifetime,
         LogSettings log,
-        Throttle.Limit throttle) {
+        Throttle.Limit throttle,
+        Consumer<Channel> sockets) {
 
     public static Environment ofProcess() {
         return new Environment(
@@ -36,13 +40,14 @@ public record Environment(
                 new ProcessStreams(),
                 new ProcessLifetime(),
                 new LogSettings(),
-                Throttle.Limit.OF_PROCESS);
+                Throttle.Limit.OF_PROCESS,
+                _ -> {});
     }
 
     /** The same with these variables, and no others. */
     public Environment withVariables(Map<String, String> others) {
         return new Environment(
-                others, workingDirectory, temporaryDirectory, localSecret, streams, lifetime, log, throttle);
+                others, workingDirectory, temporaryDirectory, localSecret, streams, lifetime, log, throttle, sockets);
     }
 
     public PrintStream out() {
@@ -89,7 +94,7 @@ public record Environment(
         return new ProfileReader(home(), defaultStore());
     }
 
-    /** Prepares another of Shoal's commands, which gets these variables and this working directory. */
+    /** Prepares a process, which gets these variables and this working directory. */
     public ProcessBuilder child(List<String> command) {
         var builder = new ProcessBuilder(command);
         if (!variables.equals(System.getenv())) { // A copy would damage values that the locale cannot decode.

@@ -29,6 +29,9 @@ public interface Lifetime {
     /** Runs the task when a command that shares its JVM is killed. The task frees what the system would take from a process. */
     void atKill(Runnable task);
 
+    /** Starts another of Shoal's commands, which may outlive this one. */
+    Process spawn(ProcessBuilder command) throws IOException;
+
     /** Ends another of this user's commands as SIGTERM does, and waits for that. @throws IOException if it is another user's */
     void terminate(ProcessHandle other) throws IOException, InterruptedException;
 }

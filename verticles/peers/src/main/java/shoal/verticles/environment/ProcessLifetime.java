@@ -34,6 +34,11 @@ final class ProcessLifetime implements Lifetime {
     public void atKill(Runnable task) {}
 
     @Override
+    public Process spawn(ProcessBuilder command) throws IOException {
+        return command.start();
+    }
+
+    @Override
     public void terminate(ProcessHandle other) throws IOException, InterruptedException {
         if (!other.destroy() && other.isAlive()) {
             throw new IOException("process " + other.pid() + " is another user's. Run shoal down as that user.");

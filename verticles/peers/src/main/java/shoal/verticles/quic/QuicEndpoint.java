@@ -2,6 +2,8 @@ package shoal.verticles.quic;
 
 import static io.vertx.core.net.QuicCongestionControlAlgorithm.BBR;
 
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelInitializer;
 import io.vertx.core.Context;
 import io.vertx.core.Deployable;
 import io.vertx.core.Future;
@@ -207,15 +209,32 @@ public final class QuicEndpoint implements Peers {
         return open(vertx, identity, settings, TIMEOUT, MAX_TAKEN);
     }
 
+    /** The same. @param sockets is given each socket and tunnel before its first packet */
+    public static Future<QuicEndpoint> open(
+            Vertx vertx, Identity identity, Settings settings, Consumer<Channel> sockets) {
+        return open(vertx, identity, settings, TIMEOUT, MAX_TAKEN, sockets);
+    }
+
     /** @param maxTaken connections that others may have made at once */
     static Future<QuicEndpoint> open(
             Vertx vertx, Identity identity, Settings settings, Timeouts timeout, int maxTaken) {
+        return open(vertx, identity, settings, timeout, maxTaken, _ -> {});
+    }
+
+    private static Future<QuicEndpoint> open(
+            Vertx vertx,
+            Identity identity,
+            Settings settings,
+            Timeouts timeout,
+            int maxTaken,
+            Consumer<Channel> sockets) {
         String unavailable = NativeQuic.whyUnavailable();
         if (unavailable != null) {
             return Future.failedFuture(new IllegalStateException(
                     "QUIC cannot be used here: " + unavailable + ". What can be: shoal doctor"));
         }
         var endpoint = new QuicEndpoint(vertx, identity, settings, timeout, maxTaken);
+        endpoint.routing.underlay().onSocket(sockets);
         Promise<QuicEndpoint> opened = endpoint.vertx.promise();
         endpoint.loop.runOnContext(_ -> endpoint.gate
                 .prepare(endpoint.loop)
@@ -278,7 +297,13 @@ public final class QuicEndpoint implements Peers {
                 .setTrustOptions(trust)
                 .setApplicationLayerProtocols(protocols);
         var client = new UdpTuning.Client(vertx, clientConfig, ssl, payloadBytes, routing.underlay());
-        routing.dialler().use(client, new UdpTuning.Client(vertx, clientConfig, ssl, payloadBytes));
+        var tellsOfSocket = new ChannelInitializer<>() {
+            @Override
+            protected void initChannel(Channel socket) {
+                routing.underlay().opened(socket);
+            }
+        };
+        routing.dialler().use(client, new UdpTuning.Client(vertx, clientConfig, ssl, payloadBytes, tellsOfSocket));
         Endpoint bind = settings.bind();
         if (bind == null) {
             return client.bind(SocketAddress.inetSocketAddress(0, "0.0.0.0"))

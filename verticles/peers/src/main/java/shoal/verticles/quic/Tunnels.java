@@ -114,6 +114,7 @@ final class Tunnels {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
+                underlay.opened(channel);
                 channel.config().setOption(ChannelOption.TCP_NODELAY, true);
                 channel.config().setOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WAITING_BYTES);
                 channel.pipeline()

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +40,7 @@ final class Underlay extends ChannelDuplexHandler {
     private int aliases;
     private boolean reading;
     private boolean written;
+    private Consumer<Channel> sockets = _ -> {};
 
     /** What stands behind an alias. */
     interface Carrier {
@@ -46,7 +48,8 @@ final class Underlay extends ChannelDuplexHandler {
         void carry(ByteBuf datagram, ChannelPromise promise);
 
         /** The address that the datagrams really come from; null if a relay hides it. */
-        @Nullable InetSocketAddress origin();
+        @Nullable
+        InetSocketAddress origin();
     }
 
     /** @param ours reads each {@link Datagram} with its sender; it retains what it keeps */
@@ -58,6 +61,17 @@ final class Underlay extends ChannelDuplexHandler {
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
+        opened(added.channel());
+    }
+
+    /** Call it before a socket opens. */
+    void onSocket(Consumer<Channel> listener) {
+        sockets = listener;
+    }
+
+    /** The endpoint has one more socket or tunnel. */
+    void opened(Channel socket) {
+        sockets.accept(socket);
     }
 
     private ChannelHandlerContext context() {
@@ -95,7 +109,8 @@ final class Underlay extends ChannelDuplexHandler {
         carriers.remove(alias);
     }
 
-    @Nullable Carrier carrier(InetSocketAddress alias) {
+    @Nullable
+    Carrier carrier(InetSocketAddress alias) {
         return carriers.get(alias);
     }
 

@@ -34,7 +34,8 @@ import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
@@ -224,7 +225,7 @@ class GenerateClientTest {
             asked.incrementAndGet();
             tellAll(stream, upTo(20));
         });
-        try (var path = new UdpPath(late, UdpPath.Conditions.of(0, 0), 1)) {
+        try (var path = new UdpPath(late, Conditions.of(0, 0), 1)) {
             path.cut(true);
             assertWhole(ask(first, path.entrance(), second));
             path.cut(false);

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import shoal.verticles.lab.Namespaces;
+import shoal.verticles.lab.Run;
 
 /** miniupnpd on the machine "router", between "home" and "world". */
 public record HomeRouter(Namespaces lab, Path folder) {
@@ -31,7 +33,7 @@ public record HomeRouter(Namespaces lab, Path folder) {
     }
 
     /** Both are miniupnpd's "yes" or "no". */
-    public Namespaces.Program start(String pcp, String version1) throws Exception {
+    public Run start(String pcp, String version1) throws Exception {
         Path settings = Files.writeString(folder.resolve("settings"), """
                 ext_ifname=world
                 listening_ip=home
@@ -47,7 +49,7 @@ public record HomeRouter(Namespaces lab, Path folder) {
                 upnp_nat_postrouting_chain=postrouting_miniupnpd
                 allow 1024-65535 0.0.0.0/0 1024-65535
                 """.formatted(pcp, version1));
-        Namespaces.Program daemon = lab.start(
+        Run daemon = lab.start(
                 "router",
                 List.of(
                         "miniupnpd",
@@ -56,7 +58,7 @@ public record HomeRouter(Namespaces lab, Path folder) {
                         settings.toString(),
                         "-P",
                         folder.resolve("pid").toString()));
-        daemon.await(pcp.equals("yes") ? "Listening for NAT-PMP" : "HTTP listening");
+        daemon.awaitNext(pcp.equals("yes") ? "Listening for NAT-PMP" : "HTTP listening");
         return daemon;
     }
 }

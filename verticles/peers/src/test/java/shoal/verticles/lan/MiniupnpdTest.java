@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.lab.TestNamespaces;
 
 /** Port mapping against miniupnpd, the daemon of many home routers, in network namespaces. */
 @Tag("deep")
@@ -30,7 +31,7 @@ class MiniupnpdTest {
     @ParameterizedTest
     @CsvSource({"PCP, yes, no", "NAT-PMP, yes, no", "UPnP, no, no", "UPnP, no, yes"})
     void aStrangerGetsThroughUntilTheMappingIsClosed(String protocol, String pcp, String version1) throws Exception {
-        try (var lab = new Namespaces("home", "router", "world")) {
+        try (var lab = TestNamespaces.of("home", "router", "world")) {
             HomeRouter.between(lab, folder, PUBLIC).start(pcp, version1);
             if (protocol.equals("NAT-PMP")) {
                 // miniupnpd has one switch for both protocols, so the firewall drops what begins with PCP's version.
@@ -40,24 +41,24 @@ class MiniupnpdTest {
                                 + " add rule ip old in udp dport 5351 @th,64,8 2 drop'");
             }
             var home = lab.java("home", Home.class);
-            assertEquals("result: " + protocol + " " + PUBLIC + ":7000", home.await("result: "));
+            assertEquals("result: " + protocol + " " + PUBLIC + ":7000", home.awaitNext("result: "));
             assertTrue(lab.run("router", RULES).contains("7000"));
             lab.run("world", "bash -c 'echo hello > /dev/udp/" + PUBLIC + "/7000'");
-            assertEquals("heard /11.0.0.2", home.await("heard"));
-            home.await("closed");
+            assertEquals("heard /11.0.0.2", home.awaitNext("heard"));
+            home.awaitNext("closed");
             assertFalse(lab.run("router", RULES).contains("7000"));
         }
     }
 
     @Test
     void aRouterBehindAnotherAndAMachineWithoutGatewayAreNamed() throws Exception {
-        try (var lab = new Namespaces("home", "router", "world")) {
+        try (var lab = TestNamespaces.of("home", "router", "world")) {
             HomeRouter.between(lab, folder, "10.0.0.1").start("yes", "no");
-            String result = lab.java("home", Home.class).await("result: ");
+            String result = lab.java("home", Home.class).awaitNext("result: ");
             assertTrue(result.contains("the router 192.168.1.1 is itself behind another"), result);
             assertEquals(
                     "result: this machine has no default IPv4 gateway",
-                    lab.java("world", Home.class).await("result: "));
+                    lab.java("world", Home.class).awaitNext("result: "));
         }
     }
 

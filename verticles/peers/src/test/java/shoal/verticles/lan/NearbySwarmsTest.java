@@ -14,6 +14,7 @@ import javax.jmdns.ServiceInfo;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.lab.TestNamespaces;
 import shoal.verticles.lan.NearbySwarms.Found;
 
 class NearbySwarmsTest {
@@ -36,20 +37,20 @@ class NearbySwarmsTest {
     @Tag("deep")
     @Tag("routers")
     void aNeighbourFindsTheSwarmsThatAreAnnounced() throws Exception {
-        try (var lab = new Namespaces("one", "two")) {
+        try (var lab = TestNamespaces.of("one", "two")) {
             lab.cable("one", "192.168.1.1/24", "two", "192.168.1.2/24");
             var owner = lab.java("one", Owner.class);
-            owner.await("announced");
+            owner.awaitNext("announced");
             var guest = lab.java("two", Guest.class);
             var kitchen = new Found("Kuche 2.0", "0a1b2c3d", new Endpoint("192.168.1.1", 7000));
             var attic = new Found("Attic", "ffee", new Endpoint("192.168.1.1", 7001));
-            assertEquals("by id: " + Optional.of(kitchen), guest.await("by id: "));
-            assertEquals("all: " + List.of(attic, kitchen), guest.await("all: "));
-            owner.proceed();
-            owner.await("closed");
-            guest.proceed();
-            assertEquals("later: []", guest.await("later: "));
-            assertTrue(guest.process().waitFor(Duration.ofSeconds(60)), "a search leaves no thread behind");
+            assertEquals("by id: " + Optional.of(kitchen), guest.awaitNext("by id: "));
+            assertEquals("all: " + List.of(attic, kitchen), guest.awaitNext("all: "));
+            owner.closeInput();
+            owner.awaitNext("closed");
+            guest.closeInput();
+            assertEquals("later: []", guest.awaitNext("later: "));
+            assertTrue(guest.process.waitFor(Duration.ofSeconds(60)), "a search leaves no thread behind");
         }
     }
 

@@ -33,7 +33,8 @@ import shoal.verticles.config.Home;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -107,7 +108,7 @@ final class GateTest {
         QuicEndpoint owner = open("ann", MEMBERS);
         QuicEndpoint.Settings bobs = settings("bob", Role.NODE, null, QuicEndpoint.PROTOCOL, null);
         bobs.local().findOrMake();
-        try (var forwarder = new UdpPath(owner.bound(), UdpPath.Conditions.of(0, 0), 1)) {
+        try (var forwarder = new UdpPath(owner.bound(), Conditions.of(0, 0), 1)) {
             String told = refusal(open(bobs).connect(forwarder.entrance()));
             assertTrue(told.contains("members only"), told);
             assertFalse(told.contains("ann") || told.contains("1.2.3"), told);

@@ -40,7 +40,8 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -246,7 +247,7 @@ class QuicEndpointTest {
                 Duration.ofMillis(1500), Duration.ofMillis(150), Duration.ofMillis(1), Duration.ofSeconds(30));
         QuicEndpoint server = open(timeout);
         server.onStream(StreamKind.STAGE, stream -> stream.onFrame(_ -> {}));
-        try (UdpPath path = new UdpPath(server.bound(), UdpPath.Conditions.of(0, 0), 1)) {
+        try (UdpPath path = new UdpPath(server.bound(), Conditions.of(0, 0), 1)) {
             QuicEndpoint client = open(timeout);
             var lost = new CountDownLatch(2);
             client.onPeerLost(_ -> lost.countDown());

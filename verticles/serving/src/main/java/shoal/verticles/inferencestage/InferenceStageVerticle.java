@@ -8,9 +8,11 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -72,6 +74,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     /** Each future completes when those layers can take work. */
     private final Map<Coming, Future<?>> coming = new HashMap<>();
 
+    private final Set<FrameStream> inputs = new HashSet<>();
     private final Terms terms = new Terms();
     private final Receipts receipts = new Receipts();
     private final KvBackupStore shelf;
@@ -79,7 +82,6 @@ public final class InferenceStageVerticle extends VerticleBase {
     private ComputeThread compute;
     private IdleSlices slices;
     private WorkReports reports;
-    private boolean stopped;
 
     /** Layers that are being opened while they come. */
     private record Coming(Hash256 piecesRoot, Hash256 infoHash, LayerRange layers) {
@@ -189,7 +191,8 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     @Override
     public Future<?> stop() {
-        stopped = true;
+        // A sender keeps its stream, and only a new one reaches the verticle that replaces this one.
+        List.copyOf(inputs).forEach(FrameStream::reset);
         bus.tell(Addresses.ANSWERING, false);
         List.copyOf(members.keySet()).forEach(this::drop);
         Future<?> closed = compute.run(() -> {
@@ -484,6 +487,11 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     private void serve(FrameStream stream) {
         var sliced = new SlicedFrames(stream, (frame, lease) -> serve(stream, frame, lease));
+        inputs.add(stream);
+        stream.onClose(() -> {
+            inputs.remove(stream);
+            sliced.letGo();
+        });
         stream.lendBulk().onFrame(frame -> {
             if (frame instanceof Frame.CopySlice slice) {
                 sliced.take(slice);
@@ -499,10 +507,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
         Runnable done = lease == null ? () -> {} : lease::release;
         NodeId sender = stream.peer().id();
-        if (stopped) { // A new stream reaches the verticle that has replaced this one.
-            done.run();
-            stream.reset();
-        } else if (!(frame instanceof ToStage work)) {
+        if (!(frame instanceof ToStage work)) {
             done.run();
             stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
         } else if (!maySend(sender, work)) {

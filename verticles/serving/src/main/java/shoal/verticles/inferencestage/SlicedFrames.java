@@ -21,7 +21,6 @@ final class SlicedFrames {
         this.stream = stream;
         this.handler = handler;
         decoder = new FrameDecoder(StreamKind.STAGE, stream.peer().protocol(), this::lend);
-        stream.onClose(this::letGo);
     }
 
     void take(Frame.CopySlice slice) {
@@ -45,7 +44,8 @@ final class SlicedFrames {
         return lease.bytes();
     }
 
-    private void letGo() {
+    /** Call it when the stream is gone. */
+    void letGo() {
         if (filling != null) {
             filling.release();
             filling = null;

@@ -9,16 +9,21 @@ import shoal.codec.base.Bounds;
 import shoal.codec.models.ModelList;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.store.ShardStore;
 
 /** What this package's classes use of their machine. */
-record Host(SwarmBook book, CommandBus bus, ShardStore store, ModelDisk disk, Map<String, String> variables) {
+record Host(SwarmBook book, CommandBus bus, ShardStore store, ModelDisk disk, Environment environment) {
+    Map<String, String> variables() {
+        return environment.variables();
+    }
+
     /** For the work of one order. The token is written nowhere. */
     Host withHubToken(String token) {
-        var given = new HashMap<>(variables);
+        var given = new HashMap<>(variables());
         given.put(Variable.HF_TOKEN.name(), token);
-        return token.isEmpty() ? this : new Host(book, bus, store, disk, given);
+        return token.isEmpty() ? this : new Host(book, bus, store, disk, environment.withVariables(given));
     }
 
     ModelList list() {

@@ -61,11 +61,7 @@ public final class ModelsVerticle extends VerticleBase {
         this.bus = bus;
         this.book = book;
         host = new Host(
-                book,
-                bus,
-                store,
-                new ModelDisk(store, bus, book.models(), environment.variables()),
-                environment.variables());
+                book, bus, store, new ModelDisk(store, bus, book.models(), environment.variables()), environment);
         origins = profile.api().allowedPullOrigins();
         deliveries = new Deliveries(host, peers);
         this.memoryBytes = memoryBytes;

@@ -105,7 +105,7 @@ final class PullRuns {
                 });
             case Pulls.Effect.Acquire(long run) ->
                 pull.attempt(() -> {
-                    try (var _ = SleepLock.take()) {
+                    try (var _ = SleepLock.take(host.environment())) {
                         host.book()
                                 .models()
                                 .put(new Acquisition(pull.host(), gossip, pull, origins, this::promisedBytes).run());

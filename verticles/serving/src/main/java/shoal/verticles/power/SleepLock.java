@@ -7,6 +7,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.library.NativeLibrary;
 import shoal.bridge.library.WindowsPower;
+import shoal.verticles.environment.Environment;
 
 /** Keeps the system from falling asleep by itself. Each way ends with this process, however that ends. */
 public final class SleepLock {
@@ -20,7 +21,7 @@ public final class SleepLock {
     private SleepLock() {}
 
     /** It holds until it is closed, and does nothing where the system has no way for it. Both block. */
-    public static Closeable take() {
+    public static Closeable take(Environment environment) {
         String system = NativeLibrary.platform();
         if (system.startsWith("windows")) {
             return WindowsPower.stayAwake();
@@ -29,7 +30,8 @@ public final class SleepLock {
         List<String> command =
                 system.startsWith("macos") ? List.of("/usr/bin/caffeinate", "-i", "cat") : List.of("sh", "-c", INHIBIT);
         try {
-            return new ProcessBuilder(command)
+            return environment
+                    .child(command)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .redirectError(ProcessBuilder.Redirect.DISCARD)
                     .start()

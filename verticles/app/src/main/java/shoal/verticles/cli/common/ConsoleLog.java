@@ -47,8 +47,8 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
 
     @Override
     public ExecutionStatus configure(LoggerContext context) {
-        context.addTurboFilter(new Silence());
-        if (System.getProperty("logback.configurationFile") != null) {
+        context.addTurboFilter(new CommandsLevels());
+        if (hasFile()) {
             return ExecutionStatus.INVOKE_NEXT_IF_ANY;
         }
         var console = new StandardError();
@@ -61,13 +61,20 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
     }
 
-    private static final class Silence extends TurboFilter {
+    private static final class CommandsLevels extends TurboFilter {
         @Override
         public FilterReply decide(
                 Marker marker, Logger logger, Level level, String format, Object[] values, Throwable cause) {
-            return writer() instanceof Environment command && command.log().isSilent()
-                    ? FilterReply.DENY
-                    : FilterReply.NEUTRAL;
+            if (!(writer() instanceof Environment command)) {
+                return FilterReply.NEUTRAL;
+            }
+            if (command.log().isSilent()) {
+                return FilterReply.DENY;
+            }
+            if (!(command.log().levelOf(logger.getName()) instanceof String least)) {
+                return FilterReply.NEUTRAL;
+            }
+            return level.isGreaterOrEqual(Level.toLevel(least)) ? FilterReply.ACCEPT : FilterReply.DENY;
         }
     }
 
@@ -107,17 +114,30 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         }
     }
 
-    /** Sets the level of Shoal's own log. Libraries log only from debug on. Levels hold for the whole JVM. */
-    public static void setLevel(String level) {
-        logger("shoal").setLevel(Level.toLevel(level));
-        boolean deep = List.of("debug", "trace").contains(level);
-        logger(org.slf4j.Logger.ROOT_LOGGER_NAME).setLevel(deep ? Level.WARN : Level.ERROR);
+    /** Sets the level of Shoal's own log for this command. Libraries log only from debug on. */
+    public static void setLevel(Environment environment, String level) {
+        setLevel(environment, "shoal", level);
+        setLevel(environment, "", List.of("debug", "trace").contains(level) ? "warn" : "error");
+    }
+
+    /** A user's own Logback file may give single loggers their levels, which must win. So the level goes to Logback's tree then. */
+    public static void setLevel(Environment environment, String logger, String level) {
+        if (hasFile()) {
+            logger(logger.isEmpty() ? org.slf4j.Logger.ROOT_LOGGER_NAME : logger)
+                    .setLevel(Level.toLevel(level));
+        } else {
+            environment.log().setLevel(logger, level);
+        }
+    }
+
+    private static boolean hasFile() {
+        return System.getProperty("logback.configurationFile") != null;
     }
 
     /** Keeps one part of Shoal to warnings, unless the user has asked for a level. */
     public static void onlyWarnings(Environment environment, String logger) {
         if (environment.log().askedLevel() == null) {
-            logger(logger).setLevel(Level.WARN);
+            setLevel(environment, logger, "warn");
         }
     }
 

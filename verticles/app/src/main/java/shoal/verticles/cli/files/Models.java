@@ -54,7 +54,7 @@ public final class Models {
                         .find(null, false)
                         .path();
             }
-            var resolver = new ModelResolver(environment.variables(), display);
+            var resolver = new ModelResolver(environment, display);
             if (resolver.isElsewhere(name)) {
                 return WebModel.resolve(name, environment, display.bar, display);
             }
@@ -92,7 +92,7 @@ public final class Models {
     public static ModelPreview preview(String name, Environment environment, @Nullable MachineStore machine)
             throws IOException {
         try (var display = new Display(environment)) {
-            var resolver = new ModelResolver(environment.variables(), display);
+            var resolver = new ModelResolver(environment, display);
             if (ofSwarm(name, environment, machine) instanceof ListedModel listed) {
                 if (listed.preview().orElse(null) instanceof ModelPreview preview) {
                     return preview;
@@ -152,7 +152,7 @@ public final class Models {
             return listed.entry().preset();
         }
         try (var display = new Display(environment)) {
-            return new ModelResolver(environment.variables(), display).preset(name);
+            return new ModelResolver(environment, display).preset(name);
         }
     }
 
@@ -176,7 +176,7 @@ public final class Models {
     /** As {@link #find}, for a machine that nobody may be watching: it stays awake, and waits for a network that has gone. */
     public static FoundModel findUnattended(
             Environment environment, String name, LinkAccess access, @Nullable Path store) throws IOException {
-        try (var _ = SleepLock.take()) {
+        try (var _ = SleepLock.take(environment)) {
             return Links.isMeant(name)
                     ? find(name, environment, access, store)
                     : new FoundModel(resolve(name, environment, Retries.PATIENCE));
@@ -218,7 +218,7 @@ public final class Models {
     /** As {@link ModelResolver#projectors}. */
     public static List<Path> projectors(Environment environment, String name, Path model) throws IOException {
         try (var display = new Display(environment)) {
-            var resolver = new ModelResolver(environment.variables(), display);
+            var resolver = new ModelResolver(environment, display);
             return Links.isMeant(name)
                             || resolver.isElsewhere(name)
                             || ofSwarm(name, environment) instanceof ListedModel listed
@@ -232,7 +232,7 @@ public final class Models {
     public static ModelResolver.Checkpoint checkpoint(
             Environment environment, String name, @Nullable FileType type, Path output) throws IOException {
         try (var display = new Display(environment)) {
-            return new ModelResolver(environment.variables(), display).checkpoint(name, type, output);
+            return new ModelResolver(environment, display).checkpoint(name, type, output);
         }
     }
 

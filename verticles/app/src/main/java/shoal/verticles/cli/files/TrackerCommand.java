@@ -77,7 +77,7 @@ public final class TrackerCommand implements Callable<Integer> {
                     "the profile's role is " + profile.role() + ", the command is tracker. Use one of them for both.");
         }
         if (environment.log().askedLevel() == null) {
-            ConsoleLog.setLevel(profile.log().level());
+            ConsoleLog.setLevel(environment, profile.log().level());
         }
         version.isV2();
         if (named.isEmpty()) {

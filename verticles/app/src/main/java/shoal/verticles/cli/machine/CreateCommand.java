@@ -33,7 +33,7 @@ public final class CreateCommand extends ModelsCommand {
             names = {"-f", "--file"},
             paramLabel = "FILE",
             description = "The Modelfile (default: ./Modelfile).")
-    private Path file = Path.of(USUAL);
+    private Path file;
 
     @Option(
             names = {"-q", "--quantize"},
@@ -45,6 +45,7 @@ public final class CreateCommand extends ModelsCommand {
 
     CreateCommand(Environment environment) {
         super(environment);
+        file = environment.path(USUAL);
     }
 
     /** A faulty Modelfile starts no machine. */

@@ -46,7 +46,7 @@ record DraftOffer(String name, long size, String command) {
     static ModelResolver.@Nullable DraftFile draftFile(Environment environment, String typed, JsonNode pulled) {
         try {
             return pulled.path("architecture").asString("").equals("gemma4")
-                    ? new ModelResolver(environment.variables(), ResolveListener.SILENT).draftFile(typed)
+                    ? new ModelResolver(environment, ResolveListener.SILENT).draftFile(typed)
                     : null;
         } catch (IOException | MalformedException unreachable) {
             return null;

@@ -50,7 +50,8 @@ public record SwarmModels(
                             : List.of(MachineStore.MEMBER));
             words.add("--background");
             words.addAll(store.words());
-            Process start = environment.child(words).redirectErrorStream(true).start();
+            Process start =
+                    environment.lifetime().spawn(environment.child(words).redirectErrorStream(true));
             start.getOutputStream().close();
             TerminalSize size = TerminalSize.now(environment);
             try (BufferedReader lines = start.inputReader(StandardCharsets.UTF_8)) {

@@ -169,10 +169,10 @@ final class Background {
             builder.directory(directory);
         }
         builder.environment().put(Restarts.BY_COMMAND, "true");
-        Process process = builder.redirectErrorStream(true)
+        builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(
-                        MachineLog.file(machine.path()).toFile()))
-                .start();
+                        MachineLog.file(machine.path()).toFile()));
+        Process process = environment.lifetime().spawn(builder);
         process.getOutputStream().close();
         return awaitStart(process::isAlive);
     }

@@ -1,7 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.LoggerContext;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -16,7 +14,6 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -409,11 +406,11 @@ final class MachineOptions {
      */
     static void quiet(Environment environment) {
         if (environment.log().askedLevel() == null) {
-            ConsoleLog.setLevel("warn");
-            var log = (LoggerContext) LoggerFactory.getILoggerFactory();
+            ConsoleLog.setLevel(environment, "warn");
+
             for (String noisy :
                     List.of("shoal.verticles.quic.Relays", "shoal.verticles.coordinator.ReconcilerDriver")) {
-                log.getLogger(noisy).setLevel(Level.ERROR);
+                ConsoleLog.setLevel(environment, noisy, "error");
             }
         }
     }

@@ -99,7 +99,7 @@ public abstract class RoleCommand implements Callable<Integer> {
                     + ". Use one of them for both.");
         }
         if (environment.log().askedLevel() == null) {
-            ConsoleLog.setLevel(profile.log().level());
+            ConsoleLog.setLevel(environment, profile.log().level());
         }
         if (role == Role.NODE) {
             VectorModule.requireFor(profile.compute().kernels());

@@ -17,11 +17,11 @@ import java.util.List;
 import java.util.UUID;
 import java.util.stream.Stream;
 import shoal.codec.wire.Role;
-import shoal.verticles.cli.Program;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.store.ModelSplitter;
+import shoal.verticles.testbed.Testbed;
 import tools.jackson.core.json.JsonReadFeature;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -64,7 +64,7 @@ final class EmbeddingSwarm implements AutoCloseable {
             swarm.awaitServing(coordinator);
         }
         // Roles learn of each other's models by polls, which a busy coordinator can miss.
-        Program.await(() -> get("/v1/models").path("data").size() >= models.length, () -> "a model is not listed");
+        Testbed.await(() -> get("/v1/models").path("data").size() >= models.length, () -> "a model is not listed");
     }
 
     /** Ends every node without handing work over, and starts a new one. */

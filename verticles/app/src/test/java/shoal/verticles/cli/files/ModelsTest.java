@@ -25,8 +25,8 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ModelPreset;
+import shoal.verticles.cli.Checkout;
 import shoal.verticles.cli.OllamaFolder;
-import shoal.verticles.cli.Program;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
@@ -186,7 +186,7 @@ final class ModelsTest {
                         .matches(
                                 ".*butler:latest.*stop text \"\".*num_gpu 3.*mirostat 1.*Go template[^,]*, or of --chat-template\\)]"),
                 notes::toString);
-        assertEquals(ModelPreset.NONE, resolver.preset(Program.MODEL.toString()));
+        assertEquals(ModelPreset.NONE, resolver.preset(Checkout.MODEL.toString()));
     }
 
     @ParameterizedTest
@@ -196,7 +196,7 @@ final class ModelsTest {
         Path fetched;
         try (CommandPeer seeder = CommandPeer.open(
                 Environment.ofProcess(), home.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
-            link = new MagnetLink(seeder.store.adopt(Program.MODEL).metainfo().infoHash(), null, List.of()).toString();
+            link = new MagnetLink(seeder.store.adopt(Checkout.MODEL).metainfo().infoHash(), null, List.of()).toString();
             var web = new FileServerVerticle(seeder.store, seeder.bus, seeder.profile.upload(), "127.0.0.1", 0);
             Blocking.await(
                     seeder.deploy(new PieceServerVerticle(seeder.endpoint, seeder.store, seeder.bus, seeder.profile)));
@@ -204,7 +204,7 @@ final class ModelsTest {
             link += fromPeer ? "&x.pe=" + seeder.endpoint.bound() : "&ws=http://127.0.0.1:" + web.port() + "/files/";
             fetched = Models.resolve(link, environment());
         }
-        assertEquals(-1, Files.mismatch(Program.MODEL, fetched));
+        assertEquals(-1, Files.mismatch(Checkout.MODEL, fetched));
         String digits = MagnetLink.parse(link).infoHash().toHex().substring(0, 16);
         for (String name : List.of(link, "stories-q8_0.gguf", digits)) {
             assertEquals(fetched, Models.resolve(name, environment()));
@@ -213,10 +213,10 @@ final class ModelsTest {
 
     @Test
     void aMagnetLinkNeedsNoPeerForWhatAnotherProgramHas() throws IOException {
-        Metainfo model = TorrentCommand.hash(Environment.ofProcess(), Program.MODEL);
+        Metainfo model = TorrentCommand.hash(Environment.ofProcess(), Checkout.MODEL);
         String link = new MagnetLink(model.infoHash(), model.name(), List.of()).toString();
         Path copy = Files.copy(
-                Program.MODEL,
+                Checkout.MODEL,
                 Files.createDirectories(home.resolve(".cache/llama.cpp")).resolve("x.gguf"));
         assertTrue(Files.isSameFile(copy, Models.resolve(link, environment())));
     }

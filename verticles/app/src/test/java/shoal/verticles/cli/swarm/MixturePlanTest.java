@@ -10,7 +10,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
-import shoal.verticles.cli.Program;
+import shoal.verticles.cli.Checkout;
 import shoal.verticles.cli.model.ContextOptions;
 import shoal.verticles.hub.ModelPreview;
 import tools.jackson.databind.JsonNode;
@@ -18,7 +18,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** The bundled mixture has 7.1 MB of experts and 1.6 MB of other weights. */
 class MixturePlanTest {
-    private static final Path MIXTURE = Program.MODEL.resolveSibling("stories-moe-q4_0.gguf");
+    private static final Path MIXTURE = Checkout.MODEL.resolveSibling("stories-moe-q4_0.gguf");
 
     @TempDir
     Path folder;

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.MalformedException;
-import shoal.verticles.cli.Program;
+import shoal.verticles.cli.Checkout;
 import shoal.verticles.disk.WindowsFileSystem;
 
 final class SeedLinksTest {
@@ -25,8 +25,8 @@ final class SeedLinksTest {
 
     @Test
     void onlyTheNamedModelIsLinkedAlsoWithoutAnEnding() throws IOException {
-        SeedLinks.create(directory, List.of(Program.MODEL), Map.of()).close();
-        Path blob = Files.copy(Program.MODEL, directory.resolve("sha256-1"));
+        SeedLinks.create(directory, List.of(Checkout.MODEL), Map.of()).close();
+        Path blob = Files.copy(Checkout.MODEL, directory.resolve("sha256-1"));
         try (SeedLinks seeds = SeedLinks.create(directory, List.of(blob), Map.of());
                 Stream<Path> links = Files.list(seeds.folder())) {
             Path link = seeds.folder().resolve("sha256-1.gguf");
@@ -47,7 +47,7 @@ final class SeedLinksTest {
     @DisabledOnOs(value = OS.WINDOWS, disabledReason = "the imitation of Windows needs inodes")
     void hardLinksGoLikeSymbolicOnesAndOtherFilesStay() throws IOException {
         Path store = WindowsFileSystem.of(directory);
-        Path first = Files.write(store.resolve("first.gguf"), Files.readAllBytes(Program.MODEL));
+        Path first = Files.write(store.resolve("first.gguf"), Files.readAllBytes(Checkout.MODEL));
         Path second = Files.copy(first, store.resolve("second.gguf"));
         Path link = SeedLinks.place(store, "first.gguf");
         SeedLinks.create(store, List.of(first), Map.of()).close();

@@ -36,7 +36,8 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.path.UdpPath;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -101,7 +102,7 @@ final class HeartbeatsTest {
     @Test
     void aCutPathIsSilenceAndAMendedOneBringsTheNodeBack() {
         guard();
-        try (var path = new UdpPath(node.bound(), UdpPath.Conditions.of(0, 1), 1)) {
+        try (var path = new UdpPath(node.bound(), Conditions.of(0, 1), 1)) {
             watch(new Contact(node.nodeId(), List.of(path.entrance())), Epoch.FIRST);
             awaitHeard(3);
             path.cut(true);
@@ -123,7 +124,7 @@ final class HeartbeatsTest {
     @Test
     void aSlowPathIsNotTakenForADeadNode() {
         guard();
-        try (var path = new UdpPath(node.bound(), UdpPath.Conditions.of(0.02, 150), 2)) {
+        try (var path = new UdpPath(node.bound(), Conditions.of(0.02, 150), 2)) {
             watch(new Contact(node.nodeId(), List.of(path.entrance())), Epoch.FIRST);
             awaitHeard(25);
         }

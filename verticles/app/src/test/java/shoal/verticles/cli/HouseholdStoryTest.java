@@ -1,0 +1,119 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.testbed.Testbed;
+
+/** Careless {@link Residents}: everyday commands and requests in an order that a seed draws, between kills and cut links. */
+@Tag("household")
+class HouseholdStoryTest {
+    private static final long SEED = Long.getLong("shoal.seed", 1);
+    private static final boolean IS_DEEP = Boolean.getBoolean("shoal.deep");
+    private static final int DAYS = Integer.getInteger("shoal.household.days", 6);
+    private static final int STEPS_A_DAY = 14;
+    private static final int MOST_MODELS = 5;
+
+    private final Random random = new Random(SEED);
+    private int copies;
+
+    @Test
+    void nothingHangsAndNothingIsLost(@TempDir Path directory) throws Exception {
+        try (Testbed home = home(directory)) {
+            var people = new Residents(home);
+            try {
+
+                people.moveIn();
+                if (SEED % 2 == 0) {
+                    people.limitMemory();
+                }
+                long begun = System.nanoTime();
+                for (int day = 0; day < DAYS; day++) {
+                    for (int step = 0; step < STEPS_A_DAY; step++) {
+                        act(people, Residents.MACHINES.get(random.nextInt(Residents.MACHINES.size())));
+                    }
+                    people.tidyUp();
+                }
+                long stepsAMinute = Duration.ofMinutes(DAYS).toNanos() * STEPS_A_DAY / (System.nanoTime() - begun);
+                System.out.println(people.diary() + "\nseed " + SEED + ": " + people.tally() + ", " + stepsAMinute
+                        + " steps a minute");
+                assertTrue(people.tally().containsKey("answers"));
+            } catch (AssertionError | RuntimeException failure) {
+                throw new AssertionError(
+                        people.story() + "\n-Dshoal.seed=" + SEED + " fails: " + failure.getMessage(), failure);
+            }
+        }
+    }
+
+    /** The deep group's residents have installed the package. */
+    private static Testbed home(Path directory) throws IOException, InterruptedException {
+        if (!IS_DEEP) {
+            return Testbed.inJvm(directory);
+        }
+        Path packaged = Checkout.REPOSITORY.resolve("target/package/shoal/bin/shoal");
+        assertTrue(Files.exists(packaged), "make the package first: ./shoal package");
+        return Checkout.onSwitch(directory, List.of(packaged.toString()));
+    }
+
+    /** Each step draws as many numbers whatever the machines say, so that a seed repeats its steps. */
+    private void act(Residents people, String machine) throws IOException, InterruptedException {
+        int what = random.nextInt(20);
+        int which = random.nextInt(1 << 20);
+        String look = List.of("status", "ps", "list", "members").get(which % 4);
+        if (what < 2) {
+            people.pull(machine);
+        } else if (what < 4) {
+            people.look(machine, look);
+        } else if (what < 6) {
+            people.plug(machine, !people.isPlugged(machine));
+        } else if (!people.isOn(machine)) {
+            people.switchOn(machine);
+        } else if (what < 8) {
+            people.switchOff(machine, which % 3 == 0);
+        } else {
+            useModel(people, machine, what, which);
+        }
+    }
+
+    private void useModel(Residents people, String machine, int what, int which) throws InterruptedException {
+        List<String> shown = people.list(machine);
+        if (shown.isEmpty()) {
+            people.pull(machine);
+            return;
+        }
+        String model = shown.get(which % shown.size());
+        switch (what) {
+            case 8 -> people.show(machine, model);
+            case 9 -> people.stop(machine, model);
+            case 10 -> people.remove(machine, model);
+            case 11, 12 -> {
+                if (shown.size() < MOST_MODELS) {
+                    people.copy(
+                            machine,
+                            model,
+                            List.of("tutor", "Oma:v", "kids/night").get(which % 3) + ++copies);
+                } else {
+                    people.remove(machine, model);
+                }
+            }
+            case 13, 14 -> people.chat(machine, model);
+            case 15 -> {
+                String victim = Residents.MACHINES.get((Residents.MACHINES.indexOf(machine) + 1 + which % 2) % 3);
+                people.ask(machine, model);
+                people.awaitFirstWord();
+                if (people.isOn(victim)) {
+                    people.switchOff(victim, false);
+                }
+            }
+            default -> people.ask(machine, model);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Conditions;
+import shoal.verticles.testbed.Testbed;
+
+/** Two machines share a model over a link that is bad, and then gone. */
+@Tag("stories")
+final class LinkStoryTest {
+    private static final String MODEL = Checkout.MODEL.toString();
+
+    private Testbed testbed;
+
+    @BeforeEach
+    void begin(@TempDir Path directory) throws Exception {
+        testbed = Checkout.storyWithLinks(directory).withOptions("--log-level=info");
+    }
+
+    @AfterEach
+    void end() {
+        testbed.close();
+    }
+
+    @Test
+    void anAnswerIsTheSameOverASlowLossyAndJitteryLink() throws Exception {
+        Conditions wifi =
+                Conditions.of(0.02, 10).withJitter(Duration.ofMillis(10)).withRate(50_000_000, Duration.ofMillis(100));
+        var desk = testbed.on("desk").up(MODEL, Checkout.SPLIT, Checkout.WITHOUT_DRAFTS);
+        var laptop = testbed.on("laptop").link(wifi).join(desk.invitation());
+        desk.awaitLine("laptop (layers ");
+
+        long begun = System.nanoTime();
+        String overWifi = Streams.answer(laptop, 40);
+        assertTrue(System.nanoTime() - begun >= 40 * 2 * wifi.delayNanos(), "each token crosses the link twice");
+
+        laptop.reconnect();
+        assertEquals(Streams.answer(desk, 40), overWifi);
+    }
+
+    @Test
+    void anAnswerSurvivesACutAndTheMachineComesBack() throws Exception {
+        var desk = testbed.on("desk").up(MODEL, Checkout.SPLIT, Checkout.WITHOUT_DRAFTS);
+        var laptop = testbed.on("laptop").link(Conditions.of(0, 2)).join(desk.invitation());
+        try (var client = new Streams(desk.awaitLine("laptop (layers "), 200)) {
+            Streams.UnderWay answer = client.begin(1);
+            answer.awaitAll();
+
+            laptop.cut();
+
+            assertTrue(answer.told().getFirst().last().at("/shoal/recoveries").asInt() > 0);
+            desk.awaitLog("it has been silent");
+            laptop.reconnect();
+            desk.awaitLog("is there again");
+            assertEquals(answer.texts(), List.of(Streams.answer(laptop.restart(), 200)));
+        }
+    }
+}

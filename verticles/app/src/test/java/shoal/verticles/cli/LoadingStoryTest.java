@@ -1,0 +1,292 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.TinyModels;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
+import tools.jackson.databind.JsonNode;
+
+/** The daily commands on a member of a swarm whose machines hold one of two models at a time. */
+class LoadingStoryTest {
+    private static final Duration BOUND = Duration.ofMinutes(2);
+    private static final String STORY =
+            "\"prompt\":\"Once upon a time\",\"raw\":true,\"stream\":false,\"options\":{\"temperature\":0,\"num_predict\":%d}";
+
+    @TempDir
+    private Path directory;
+
+    private final ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor();
+    private Testbed testbed;
+
+    @BeforeEach
+    void begin() throws IOException {
+        testbed = Checkout.story(directory).withOptions("--log-level=info");
+    }
+
+    @AfterEach
+    void end() {
+        testbed.close();
+        clients.shutdownNow();
+    }
+
+    @Test
+    @Tag("loading")
+    void modelsTakeTurnsBesideAnEmbedderAlsoWhileTheOwnerIsOff() throws Exception {
+        String memory = "--set=compute.memoryBytes=3700000";
+        var desk = testbed.on("desk").up(memory, "--set=compute.contextLength=128");
+        var laptop = testbed.on("laptop").join(desk.firstInvitation(), memory);
+        var attic = testbed.on("attic").join(desk.firstInvitation(), memory);
+        laptop.awaitStart();
+        attic.awaitStart();
+        Path second = Files.writeString(
+                directory.resolve("second.gguf"),
+                Files.readString(Checkout.MODEL, StandardCharsets.ISO_8859_1)
+                        .replaceFirst("Shoal Stories", "Other Stories"),
+                StandardCharsets.ISO_8859_1);
+        attic.command(
+                "pull",
+                Checkout.MODEL.toString(),
+                second.toString(),
+                TinyModels.file("../embeddings/bert").normalize().toString());
+        attic.command("cp", "stories-q8_0.gguf", "first");
+        assertEquals(List.of(), loaded(attic), "a pull loads nothing");
+
+        String story = story(attic, "first", 100);
+        post(attic, "/api/embed", "{\"model\":\"bert\",\"input\":\"Once\"}");
+        var answers = new ArrayList<Future<List<String>>>();
+        for (var asked : Map.of("first", laptop, "second.gguf", attic).entrySet()) {
+            answers.add(clients.submit(() -> List.of(
+                    story(asked.getValue(), asked.getKey(), 100), story(asked.getValue(), asked.getKey(), 100))));
+        }
+        for (Future<List<String>> each : answers) {
+            assertEquals(List.of(story, story), each.get());
+        }
+        story(attic, "second.gguf", 1);
+        assertEquals(List.of("bert.gguf", "second.gguf"), loaded(attic), testbed::said);
+
+        desk.crash();
+        assertEquals(story, story(attic, "first", 100));
+        assertTrue(
+                attic.command("ps").matches("(?s).*first +6 MB +(attic . laptop|laptop . attic) +leaves in 5 min.*"));
+        assertEquals("first is unloaded", attic.command("stop", "first").strip());
+        attic.command("rm", "bert.gguf");
+        testbed.await(() -> loaded(laptop).isEmpty());
+        assertFalse(laptop.command("list").contains("bert"));
+    }
+
+    @Test
+    @Tag("loading")
+    void aModelFromAModelfileSeesThePictureInItsPrompt() throws Exception {
+        Path model = directory.resolve("models/seeing.gguf");
+        TinyModels.writeSeeing(0, model);
+        Path projector = Files.move(model.resolveSibling("mmproj-F32.gguf"), directory.resolve("eyes.gguf"));
+        var desk = testbed.on("desk")
+                .up(model.toString(), "--mmproj", projector.toString())
+                .awaitStart();
+        testbed.await(() -> desk.command("list").contains("linked"));
+        Path modelfile = Files.writeString(model.resolveSibling("Modelfile"), "FROM ./seeing.gguf\nSYSTEM Look.");
+        desk.command("create", "eye", "-f", modelfile.toString()); // It pulls the file again, far from its projector.
+        assertTrue(desk.command("show", "eye", "--modelfile").contains("SYSTEM \"Look.\""));
+
+        Run run = desk.start("run", "eye", "What is " + TinyModels.ofImages("square.png") + "?", "--tokens=1");
+        run.closeInput();
+        assertEquals(0, run.awaitExit(), run::said);
+        assertTrue(run.said().contains("is shown to the model"), run::said);
+    }
+
+    @Test
+    @Tag("loading")
+    void aModelStaysForItsKeepAliveAndForNoClientThatHasLeft() throws Exception {
+        var desk = testbed.on("desk").up();
+        desk.awaitStart();
+        Run run = desk.start(
+                "run", Checkout.MODEL.toString(), "a time", "--json", "--verbose", "--tokens=5", "--keep-alive=1h30m");
+        run.process.getOutputStream().write("Once upon".getBytes(StandardCharsets.UTF_16));
+        run.closeInput();
+        assertEquals(0, run.awaitExit(), run::said);
+        assertEquals(5, run.json().path("tokens").asInt(), run::said);
+        assertTrue(run.json().path("tokens_per_second").asDouble() > 0);
+        assertEquals(5400, loads(desk).at("/0/expires_in").asDouble(), 120);
+
+        try (var api = new Streams(desk.api(), 400)) {
+            api.beginAndLeave();
+        }
+        assertEquals(
+                "unload",
+                post(desk, "/api/generate", "{\"keep_alive\":0}")
+                        .path("done_reason")
+                        .asString());
+        testbed.await(() -> loaded(desk).isEmpty());
+
+        HttpResponse<String> waited = desk.request(
+                "POST",
+                "/api/generate",
+                "{\"keep_alive\":\"300ms\",\"raw\":true,\"stream\":false,\"prompt\":\""
+                        + "Once upon a time. ".repeat(20) + "\",\"options\":{\"num_ctx\":16,\"num_predict\":1}}");
+        assertEquals(
+                "stories-q8_0.gguf is loading",
+                waited.headers().firstValue("Shoal-Waited").orElse(""));
+        assertEquals(
+                16,
+                Checkout.JSON.readTree(waited.body()).path("prompt_eval_count").asInt(),
+                waited::body);
+        testbed.await(() -> loaded(desk).isEmpty());
+        post(
+                desk,
+                "/api/chat",
+                "{\"stream\":false,\"messages\":[{\"role\":\"user\",\"content\":\"" + "Once upon a time. ".repeat(20)
+                        + "\"}],\"options\":{\"num_ctx\":16,\"num_predict\":1}}");
+        assertEquals(
+                400,
+                desk.request("POST", "/api/generate", "{\"keep_alive\":\"a while\"}")
+                        .statusCode());
+    }
+
+    @Test
+    @Tag("promise")
+    void aRushGetsAReplicaWhoseAnswersAreTheSameAndOutliveIt() throws Exception {
+        var desk = testbed.on("desk").up(Checkout.MODEL.toString(), "--set=compute.threads=1");
+        var laptop = testbed.on("laptop").join(desk.firstInvitation(), "--set=compute.threads=1");
+        laptop.awaitLog("stands by for ");
+        String story = story(desk, "default", 150);
+        var over = new AtomicBoolean();
+        var answers = new ArrayList<Future<?>>();
+        for (int client = 0; client < 3; client++) {
+            answers.add(clients.submit(() -> {
+                while (!over.get()) {
+                    assertEquals(story, story(desk, "default", 150));
+                }
+                return true;
+            }));
+        }
+        try (var api = new Streams(laptop.api(), 1)) {
+            testbed.await(() -> api.counter("shoal_generated_tokens_total") > 150);
+        }
+        assertEquals("[\"laptop\"]", loads(desk).at("/0/replicas").toString());
+        laptop.crash();
+        testbed.await(() -> loads(desk).at("/0/replicas").isEmpty());
+        over.set(true);
+        for (Future<?> each : answers) {
+            each.get();
+        }
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    @Tag("deep")
+    @Tag("loading")
+    void aHundredLoadsLeaveNothingBehind() throws Exception {
+        var desk = testbed.on("desk").up();
+        var laptop = testbed.on("laptop").join(desk.firstInvitation());
+        laptop.awaitStart();
+        desk.command("pull", Checkout.MODEL.toString());
+        cycle(desk, 10);
+        Map<Computer, Map<String, Long>> before = Map.of(desk, usage(desk), laptop, usage(laptop));
+        cycle(desk, 100);
+        for (var each : before.entrySet()) {
+            Path maps = Path.of("/proc/" + each.getKey().machine().process.pid(), "maps");
+            testbed.await(() -> !Files.readString(maps).matches("(?s).*\\.(gguf|data)\\b.*"));
+            // A reset stream is kept for ten seconds, and so is the coordinator that had it.
+            long until = System.nanoTime() + BOUND.toNanos();
+            for (var after = usage(each.getKey()); !isFlat(each.getValue(), after); after = usage(each.getKey())) {
+                assertTrue(
+                        System.nanoTime() - until < 0,
+                        each.getKey().name + " had " + each.getValue() + ", and has " + after);
+                LockSupport.parkNanos(2_000_000_000); // Each look is a full collection.
+            }
+        }
+    }
+
+    /** Pools of threads still grow a little. Objects have a closer bound, since a race leaves them in only some of the loads. */
+    private static boolean isFlat(Map<String, Long> before, Map<String, Long> after) {
+        return before.keySet().stream()
+                .allMatch(what -> after.get(what) < (what.startsWith("shoal.") ? 15 : before.get(what) + 50));
+    }
+
+    private void cycle(Computer door, int times) throws Exception {
+        for (int i = 0; i < times; i++) {
+            story(door, "default", 2);
+            post(door, "/api/generate", "{\"keep_alive\":0}");
+        }
+    }
+
+    /** Threads, open files, and the live objects of the classes that a load makes. */
+    private Map<String, Long> usage(Computer machine) throws IOException {
+        var counts = new HashMap<String, Long>();
+        for (String what : List.of("task", "fd")) {
+            try (Stream<Path> all =
+                    Files.list(Path.of("/proc/" + machine.machine().process.pid(), what))) {
+                counts.put(what, all.count());
+            }
+        }
+        Run heap = testbed.on("jcmd")
+                .launch(List.of(
+                        Path.of(System.getProperty("java.home"), "bin", "jcmd").toString(),
+                        String.valueOf(machine.machine().process.pid()),
+                        "GC.class_histogram"));
+        assertEquals(0, heap.awaitExit(), heap::said);
+        for (String what : List.of(
+                "shoal.verticles.coordinator.state.CoordinatorDriver",
+                "shoal.verticles.wake.Sleepers",
+                "shoal.verticles.quic.QuicFrames",
+                "shoal.bridge.model.ModelFile",
+                "shoal.verticles.driver.MachineDriver")) {
+            counts.put(
+                    what,
+                    heap.out()
+                            .lines()
+                            .filter(line -> line.strip().endsWith(what))
+                            .mapToLong(line -> Long.parseLong(line.strip().split(" +", -1)[1]))
+                            .sum());
+        }
+        return counts;
+    }
+
+    private String story(Computer door, String model, int tokens) throws Exception {
+        return post(door, "/api/generate", "{\"model\":\"" + model + "\"," + STORY.formatted(tokens) + "}")
+                .path("response")
+                .asString();
+    }
+
+    private JsonNode post(Computer door, String path, String body) throws Exception {
+        HttpResponse<String> answer = door.request("POST", path, body);
+        JsonNode json = Checkout.JSON.readTree(answer.body());
+        assertFalse(json.has("error"), () -> answer.body() + testbed.said());
+        return json;
+    }
+
+    private static JsonNode loads(Computer door) {
+        return door.get("/v1/shoal/loads").path("models");
+    }
+
+    private List<String> loaded(Computer door) throws Exception {
+        return loads(door).findValuesAsString("name").stream().sorted().toList();
+    }
+}

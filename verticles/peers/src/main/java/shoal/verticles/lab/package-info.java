@@ -1,0 +1,5 @@
+/** What tests and benches put around machines: processes, network namespaces and bad links. It is not in shoal.jar. */
+@NullMarked
+package shoal.verticles.lab;
+
+import org.jspecify.annotations.NullMarked;
