@@ -33,6 +33,9 @@ final class Admissions {
     private final Set<String> resumable = new HashSet<>();
     private final Map<String, Long> stuckSinceNanos = new HashMap<>();
 
+    /** Since when a model's leader is one that makes no reports. It may be an older version, or only not have been reached yet. */
+    private final Map<String, Long> unheardSinceNanos = new HashMap<>();
+
     private boolean wasOrphan;
 
     /** When a steward was last within reach. */
@@ -42,7 +45,8 @@ final class Admissions {
         final ResidencyInput.Acquire wish;
         final long sinceNanos;
 
-        @Nullable NodeId at;
+        @Nullable
+        NodeId at;
 
         String told = "";
 
@@ -81,6 +85,7 @@ final class Admissions {
         ended.remove(file);
         resumable.remove(file);
         stuckSinceNanos.remove(file);
+        unheardSinceNanos.remove(file);
         proven.remove(file);
     }
 
@@ -134,7 +139,7 @@ final class Admissions {
             } else if (load != null
                     && !load.leaving()
                     && load.edition().equals(model.edition())
-                    && (isOpen(load, swarm) || hasGivenUp(hold, nowNanos))) {
+                    && (proven.contains(file) || isReady(load, swarm, nowNanos) || hasGivenUp(hold, nowNanos))) {
                 List<NodeId> serving = swarm.serving(load);
                 NodeId at = serving.isEmpty()
                         ? self
@@ -184,6 +189,11 @@ final class Admissions {
 
     private void observe(Load load, Map<String, Load> plan, SwarmReports swarm, long nowNanos) {
         Runner runner = swarm.foremost(load);
+        if (hasUnheardLeader(load, swarm)) {
+            unheardSinceNanos.putIfAbsent(load.file(), nowNanos);
+        } else {
+            unheardSinceNanos.remove(load.file());
+        }
         boolean mayGetRoom = runner.state() == Runner.State.LACKS_ROOM
                 && plan.keySet().stream().anyMatch(other -> !other.equals(load.file()) && !swarm.isPinned(other));
         // Once a coordinator takes no requests, they wait here for its load, and are told how far that is.
@@ -192,7 +202,7 @@ final class Admissions {
                 || runner.state() == Runner.State.LOADING && !runner.why().isEmpty()
                 || swarm.runners(load).values().stream().allMatch(each -> each.state() == Runner.State.STARTING)) {
             proven.remove(load.file());
-        } else if (isServed(load, swarm)) {
+        } else if (isReady(load, swarm, nowNanos)) {
             proven.add(load.file());
         }
         if (!mayGetRoom && runner.state().isTrouble()) {
@@ -206,13 +216,17 @@ final class Admissions {
 
     /** A leader that makes no reports is taken to be ready. */
     static boolean isServed(Load load, SwarmReports swarm) {
-        return !swarm.serving(load).isEmpty()
-                || swarm.foremost(load).leader() instanceof NodeId leader
-                        && !swarm.reports().containsKey(leader);
+        return !swarm.serving(load).isEmpty() || hasUnheardLeader(load, swarm);
     }
 
-    private boolean isOpen(Load load, SwarmReports swarm) {
-        return proven.contains(load.file()) || isServed(load, swarm);
+    private static boolean hasUnheardLeader(Load load, SwarmReports swarm) {
+        return swarm.foremost(load).leader() instanceof NodeId leader
+                && !swarm.reports().containsKey(leader);
+    }
+
+    private boolean isReady(Load load, SwarmReports swarm, long nowNanos) {
+        return !swarm.serving(load).isEmpty()
+                || nowNanos - unheardSinceNanos.getOrDefault(load.file(), nowNanos) >= PATIENCE_NANOS;
     }
 
     /** The coordinator then tells the cause. It tries again each second, so the spells between its attempts add up. */

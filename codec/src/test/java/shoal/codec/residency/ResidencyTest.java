@@ -190,6 +190,22 @@ class ResidencyTest {
         assertEquals(Set.of("copy"), loaded);
     }
 
+    /** After a start, one machine may hear of a leader from its standby a moment before it reaches that leader. */
+    @Test
+    void aLeaderWithoutReportsCountsAsReadyOnlyAfterAWhile() {
+        has(model("a", 80));
+        outcome = Runner.State.STARTING;
+        long first = ask("a");
+        machine.feed(new ResidencyInput.Ran(
+                runs.get("a"), new Runner(Runner.State.STANDS_BY, null, LAPTOP, false, false, List.of(), List.of())));
+        simulation.runFor(Duration.ofSeconds(2));
+        assertEquals("a is loading", told.get(first));
+
+        simulation.runFor(Duration.ofSeconds(2));
+        assertEquals("admitted", told.get(first));
+        assertEquals("admitted", told.get(ask("a")));
+    }
+
     @Test
     void aPinnedModelStays() {
         has(model("pinned", 80), model("b", 80));
