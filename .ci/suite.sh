@@ -24,7 +24,7 @@ late_c2+=" -Xms1g -XX:CompileCommand=quiet $(printf -- '-XX:CompileCommand=Compi
 
 usage() {
   cat <<'END'
-./shoal test                  unit tests, simulations, and the demo with a kill
+./shoal test                  unit tests, simulations, stories, and the demo with a kill
 ./shoal test --promises       an end-to-end test of each promise of the README
 ./shoal test --deep [GROUP…]  these deep groups, or all
     --since REVISION          only the groups that guard a file changed since

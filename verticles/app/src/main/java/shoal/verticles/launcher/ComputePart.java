@@ -18,6 +18,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.group.GroupHost;
@@ -26,6 +27,7 @@ import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.power.Battery;
 import shoal.verticles.power.CourtesyVerticle;
 import shoal.verticles.prefix.PrefillVerticle;
 import shoal.verticles.prefix.PrefixVerticle;
@@ -48,8 +50,7 @@ final class ComputePart {
 
     private volatile StageHost stages;
     private volatile boolean hasStarted;
-    private volatile BooleanSupplier inUse = () -> false;
-    private volatile CompletableFuture<Boolean> settled = CompletableFuture.completedFuture(true);
+    private volatile CompletableFuture<CommandVerticle.Offer> offer = new CompletableFuture<>();
 
     ComputePart(Machine machine, Machine.Probes probes) {
         this.machine = machine;
@@ -65,14 +66,9 @@ final class ComputePart {
         return stages;
     }
 
-    /** Whether the machine stands back for its user's other programs. */
-    boolean isInUse() {
-        return inUse.getAsBoolean();
-    }
-
-    /** Completes once no replacement is under way. */
-    CompletionStage<?> settled() {
-        return settled;
+    /** Completes once the verticles run, and no replacement is under way. */
+    CompletionStage<CommandVerticle.Offer> offer() {
+        return offer;
     }
 
     /** A node that is pinned to a shard and has its file is ready before any peer knows of it. */
@@ -131,6 +127,7 @@ final class ComputePart {
                 new GroupVerticle(
                         quic, bus, profile, files, new GroupHost(host.kernels(), host::findOpen, host::helped)),
                 new ProjectorVerticle(probed, bus, profile, files)));
+        BooleanSupplier inUse = () -> false;
         if (machine.has(Part.COURTESY) && profile.compute().givesWay()) {
             var courtesy = new CourtesyVerticle(
                     environment, quic.nodeId(), bus, files, profile.compute().threadCount(), () -> !host.isIdle());
@@ -138,33 +135,39 @@ final class ComputePart {
             inUse = courtesy::isInUse;
         }
         all.forEach(verticle -> deployments.add(running.deploy(verticle)));
+        draftBytes.forEach(
+                (coordinator, bytes) -> bus.ofCoordinator(coordinator).tell(Addresses.DRAFT_BYTES, bytes));
+        offer.complete(new CommandVerticle.Offer(
+                machine.membership().name(),
+                host.memoryBytes(),
+                host.kernelsName(),
+                host.devices(),
+                host::speeds,
+                StageHost.architectures(),
+                host::paging,
+                profile.compute().sparesBattery() ? new Battery()::isDischarging : () -> false,
+                inUse));
     }
 
     /**
      * Drops all layers, and opens the kernels anew. A coordinator takes that for the loss of a stage, so its answers go on. Its next command
-     * waits until this is {@link #settled}, and then finds the new memory and kernels.
+     * waits for the new {@link #offer}.
      *
      * @return why the next profile's kernels cannot be opened; those of the machine's present profile are then open again
      */
     Optional<String> replace(Profile next) throws IOException {
         Machine.Running running = machine.running();
-        settled = new CompletableFuture<>();
-        try {
-            // The layers are dropped behind the present micro-batch, however long that takes.
-            Blocking.await(running.bus().ask(Addresses.UNLOAD_ALL, true));
-            while (!deployments.isEmpty()) {
-                running.undeploy(deployments.removeLast());
-            }
-            Optional<String> refusal = reopen(next);
-            deploy(refusal.isEmpty() ? next : machine.profile());
-            draftBytes.forEach((coordinator, bytes) ->
-                    running.bus().ofCoordinator(coordinator).tell(Addresses.DRAFT_BYTES, bytes));
-            running.bus().tell(Addresses.MEMORY_OFFERED, stages.memoryBytes());
-            running.bus().broadcast(running.peers().nodeId(), new Command.NodeReady());
-            return refusal;
-        } finally {
-            settled.complete(true);
+        offer = new CompletableFuture<>();
+        // The layers are dropped behind the present micro-batch, however long that takes.
+        Blocking.await(running.bus().ask(Addresses.UNLOAD_ALL, true));
+        while (!deployments.isEmpty()) {
+            running.undeploy(deployments.removeLast());
         }
+        Optional<String> refusal = reopen(next);
+        deploy(refusal.isEmpty() ? next : machine.profile());
+        running.bus().tell(Addresses.MEMORY_OFFERED, stages.memoryBytes());
+        running.bus().broadcast(running.peers().nodeId(), new Command.NodeReady());
+        return refusal;
     }
 
     /** The old kernels are closed before, since a device is measured by its free memory. */

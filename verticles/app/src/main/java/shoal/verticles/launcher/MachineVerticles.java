@@ -7,7 +7,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +34,6 @@ import shoal.verticles.peer.Admission;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.power.AwakeVerticle;
-import shoal.verticles.power.Battery;
 import shoal.verticles.power.SleepLock;
 import shoal.verticles.prefix.PrefillVerticle;
 import shoal.verticles.push.PushVerticle;
@@ -167,34 +165,20 @@ final class MachineVerticles {
     }
 
     private Supplier<CompletionStage<CommandVerticle.Offer>> offer() {
-        String name = membership.name();
-        if (!(compute instanceof ComputePart part)) {
-            var nothing = new CommandVerticle.Offer(
-                    name,
-                    StageHost.machineMemoryBytes(),
-                    "none",
-                    List.of(),
-                    List::of,
-                    List.of(),
-                    () -> null,
-                    () -> false,
-                    () -> false);
-            return () -> CompletableFuture.completedFuture(nothing);
+        if (compute != null) {
+            return compute::offer;
         }
-        BooleanSupplier onBattery = profile.compute().sparesBattery() ? new Battery()::isDischarging : () -> false;
-        List<String> architectures = StageHost.architectures();
-        return () -> part.settled()
-                .thenApply(_ -> part.stages())
-                .thenApply(stages -> new CommandVerticle.Offer(
-                        name,
-                        stages.memoryBytes(),
-                        stages.kernelsName(),
-                        stages.devices(),
-                        stages::speeds,
-                        architectures,
-                        stages::paging,
-                        onBattery,
-                        part::isInUse));
+        var nothing = new CommandVerticle.Offer(
+                membership.name(),
+                StageHost.machineMemoryBytes(),
+                "none",
+                List.of(),
+                List::of,
+                List.of(),
+                () -> null,
+                () -> false,
+                () -> false);
+        return () -> CompletableFuture.completedFuture(nothing);
     }
 
     /** The HTTP server, or null if the machine has none. */

@@ -171,6 +171,9 @@ final class JvmProcess extends Process implements Lifetime {
                             errors.sink) {
                         lastWork.run();
                     }
+                    // A process says nothing after its exit, also not in its log file.
+                    var nowhere = new PrintStream(OutputStream.nullOutputStream());
+                    environment.streams().redirect(nowhere, nowhere);
                     main.interrupt();
                     main.join();
                     exitCode.complete(code);

@@ -8,6 +8,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -18,43 +21,54 @@ import shoal.verticles.testbed.Testbed;
 class HouseholdStoryTest {
     private static final long SEED = Long.getLong("shoal.seed", 1);
     private static final boolean IS_DEEP = Boolean.getBoolean("shoal.deep");
-    private static final int DAYS = Integer.getInteger("shoal.household.days", 6);
+    private static final int DAYS = Integer.getInteger("shoal.household.days", IS_DEEP ? 6 : 2);
+
+    /** A home mostly waits for the machines' timeouts, so several live side by side, each with the next seed. */
+    private static final int HOMES = Integer.getInteger("shoal.household.homes", IS_DEEP ? 1 : 2);
+
     private static final int STEPS_A_DAY = 14;
     private static final int MOST_MODELS = 5;
 
-    private final Random random = new Random(SEED);
-    private int copies;
-
     @Test
     void nothingHangsAndNothingIsLost(@TempDir Path directory) throws Exception {
-        try (Testbed home = home(directory)) {
-            var people = new Residents(home);
-            try {
-
-                people.moveIn();
-                if (SEED % 2 == 0) {
-                    people.limitMemory();
-                }
-                long begun = System.nanoTime();
-                for (int day = 0; day < DAYS; day++) {
-                    for (int step = 0; step < STEPS_A_DAY; step++) {
-                        act(people, Residents.MACHINES.get(random.nextInt(Residents.MACHINES.size())));
-                    }
-                    people.tidyUp();
-                }
-                long stepsAMinute = Duration.ofMinutes(DAYS).toNanos() * STEPS_A_DAY / (System.nanoTime() - begun);
-                System.out.println(people.diary() + "\nseed " + SEED + ": " + people.tally() + ", " + stepsAMinute
-                        + " steps a minute");
-                assertTrue(people.tally().containsKey("answers"));
-            } catch (AssertionError | RuntimeException failure) {
-                throw new AssertionError(
-                        people.story() + "\n-Dshoal.seed=" + SEED + " fails: " + failure.getMessage(), failure);
+        try (Testbed street = testbed(directory);
+                var threads = Executors.newCachedThreadPool()) {
+            long begun = System.nanoTime();
+            List<Callable<Residents>> homes = IntStream.range(0, HOMES)
+                    .<Callable<Residents>>mapToObj(home ->
+                            () -> live(new Residents(machine -> street.on(machine + home)), SEED + home))
+                    .toList();
+            for (var home : threads.invokeAll(homes)) {
+                System.out.println(home.get().diary() + "\n" + home.get().tally());
             }
+            System.out.println(Duration.ofMinutes(HOMES).toNanos() * DAYS * STEPS_A_DAY / (System.nanoTime() - begun)
+                    + " steps a minute");
+        }
+    }
+
+    private static Residents live(Residents people, long seed) throws IOException, InterruptedException {
+        var random = new Random(seed);
+        try {
+            people.moveIn();
+            if (seed % 2 == 0) {
+                people.limitMemory();
+            }
+            for (int day = 0; day < DAYS; day++) {
+                for (int step = 0; step < STEPS_A_DAY; step++) {
+                    act(people, Residents.MACHINES.get(random.nextInt(Residents.MACHINES.size())), random);
+                }
+                people.tidyUp();
+            }
+            assertTrue(people.tally().containsKey("answers"));
+            return people;
+        } catch (AssertionError | RuntimeException failure) {
+            throw new AssertionError(
+                    people.story() + "\n-Dshoal.seed=" + seed + " fails: " + failure.getMessage(), failure);
         }
     }
 
     /** The deep group's residents have installed the package. */
-    private static Testbed home(Path directory) throws IOException, InterruptedException {
+    private static Testbed testbed(Path directory) throws IOException, InterruptedException {
         if (!IS_DEEP) {
             return Testbed.inJvm(directory);
         }
@@ -64,7 +78,7 @@ class HouseholdStoryTest {
     }
 
     /** Each step draws as many numbers whatever the machines say, so that a seed repeats its steps. */
-    private void act(Residents people, String machine) throws IOException, InterruptedException {
+    private static void act(Residents people, String machine, Random random) throws IOException, InterruptedException {
         int what = random.nextInt(20);
         int which = random.nextInt(1 << 20);
         String look = List.of("status", "ps", "list", "members").get(which % 4);
@@ -83,7 +97,7 @@ class HouseholdStoryTest {
         }
     }
 
-    private void useModel(Residents people, String machine, int what, int which) throws InterruptedException {
+    private static void useModel(Residents people, String machine, int what, int which) throws InterruptedException {
         List<String> shown = people.list(machine);
         if (shown.isEmpty()) {
             people.pull(machine);
@@ -99,7 +113,7 @@ class HouseholdStoryTest {
                     people.copy(
                             machine,
                             model,
-                            List.of("tutor", "Oma:v", "kids/night").get(which % 3) + ++copies);
+                            List.of("tutor", "Oma:v", "kids/night").get(which % 3));
                 } else {
                     people.remove(machine, model);
                 }

@@ -17,11 +17,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Computer;
-import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -48,7 +48,7 @@ final class Residents {
     /** A command or request that runs while the people go on. */
     private record UnderWay(String machine, String model, Run process, Runnable check) {}
 
-    private final Testbed home;
+    private final Function<String, Computer> computers;
     private final Map<String, OwnFile> files = new HashMap<>();
 
     /** What each name says. A name is never given to two models. */
@@ -73,10 +73,11 @@ final class Residents {
     private final List<String> diary = new ArrayList<>();
     private final Map<String, Integer> tally = new TreeMap<>();
     private final long begunNanos = System.nanoTime();
+    private int copies;
     private boolean isAllWell = true;
 
-    Residents(Testbed home) {
-        this.home = home;
+    Residents(Function<String, Computer> computers) {
+        this.computers = computers;
     }
 
     void moveIn() throws IOException {
@@ -102,7 +103,7 @@ final class Residents {
     }
 
     private void own(String machine, String name, Path original) throws IOException {
-        Path path = Files.copy(original, home.on(machine).home.resolve(name));
+        Path path = Files.copy(original, computers.apply(machine).home.resolve(name));
         String said = succeed(
                 machine,
                 "generate",
@@ -171,7 +172,8 @@ final class Residents {
         run(machine, models.contains(model), "stop", model);
     }
 
-    void copy(String machine, String model, String name) {
+    void copy(String machine, String model, String stem) {
+        String name = stem + ++copies;
         stories.put(name, stories.get(model));
         if (run(machine, models.contains(model), "cp", model, name)) {
             if (!models.contains(model) || orphans.contains(model)) {
@@ -201,7 +203,7 @@ final class Residents {
 
     private Run start(String machine, String... words) {
         note(machine, "$ shoal " + String.join(" ", words).replaceAll("sh1-\\S+", "CODE"));
-        return home.on(machine).start(words).closeInput();
+        return computers.apply(machine).start(words).closeInput();
     }
 
     private boolean judge(Run command, boolean mustSucceed) {
@@ -228,7 +230,8 @@ final class Residents {
         note(machine, "asks " + model);
         String body = Checkout.JSON.writeValueAsString(
                 Map.of("model", model, "prompt", PROMPT, "temperature", 0, "max_tokens", TOKENS, "stream", true));
-        Run request = home.on(machine)
+        Run request = computers
+                .apply(machine)
                 .launch(List.of(
                         "curl",
                         "-sSN",
@@ -238,7 +241,7 @@ final class Residents {
                         "Content-Type: application/json",
                         "-d",
                         body,
-                        home.on(machine).api() + "/completions"));
+                        computers.apply(machine).api() + "/completions"));
         begin(machine, model, request, () -> judgeAnswer(request, stories.get(model)));
     }
 
@@ -295,7 +298,7 @@ final class Residents {
         } else {
             note(machine, "loses its power");
         }
-        home.on(machine).crash();
+        computers.apply(machine).crash();
         off.add(machine);
     }
 
@@ -307,7 +310,7 @@ final class Residents {
     void plug(String machine, boolean in) throws IOException, InterruptedException {
         disturb();
         note(machine, in ? "is connected again" : "is cut off");
-        home.on(machine).link(in ? Conditions.PERFECT : Conditions.CUT);
+        computers.apply(machine).link(in ? Conditions.PERFECT : Conditions.CUT);
         if (in) {
             unplugged.remove(machine);
         } else {
@@ -382,7 +385,7 @@ final class Residents {
     String story() {
         var all = new ArrayList<>(diary);
         for (String machine : MACHINES) {
-            Run logs = home.on(machine).attempt("logs", "-n", "25");
+            Run logs = computers.apply(machine).attempt("logs", "-n", "25");
             all.add("The log of " + machine + ":\n" + logs.out());
         }
         return String.join("\n", all);

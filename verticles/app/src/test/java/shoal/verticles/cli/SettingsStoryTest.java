@@ -141,6 +141,20 @@ final class SettingsStoryTest {
 
     @Test
     @Tag("machines")
+    void eachMachineLogsAtItsOwnLevel() {
+        var kitchen = testbed.on("kitchen").up("--log-level=info").awaitStart();
+        var attic = testbed.on("attic").up().awaitStart();
+
+        attic.command("config", "set", "threads", "1");
+        kitchen.command("config", "set", "threads", "1");
+
+        kitchen.machine().awaitNext("kernels: ");
+        kitchen.machine().awaitNext("kernels: ");
+        assertEquals(List.of(), attic.machine().errors());
+    }
+
+    @Test
+    @Tag("machines")
     void aStartThatFailsInTheBackgroundSaysWhy() throws Exception {
         var kitchen = testbed.on("kitchen");
         kitchen.command("config", "set", "coordinator.warmUpSeconds=0");

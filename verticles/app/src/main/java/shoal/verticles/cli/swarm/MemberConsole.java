@@ -22,7 +22,7 @@ import shoal.verticles.order.Reply;
 
 /** Tells a member's user which layers come to the machine, and how far they are. */
 final class MemberConsole {
-    /** The first line waits so long for the first layers, in order to name them. */
+    /** The first line waits so long for the first layers of a model that is always loaded, in order to name them. */
     private static final Duration FIRST_LINE_DELAY = Duration.ofSeconds(3);
 
     /** Outside a terminal no line can be redrawn, so progress is told at this interval. */
@@ -91,7 +91,8 @@ final class MemberConsole {
     /** Prints the first line. */
     void begin(Reply.Pages pages) throws InterruptedException {
         String page = pages.page();
-        if (book.right().includes(Right.COMPUTE)) {
+        if (book.right().includes(Right.COMPUTE)
+                && !book.roster().charter().models().isEmpty()) {
             heard.await(FIRST_LINE_DELAY.toMillis(), TimeUnit.MILLISECONDS);
         }
         synchronized (this) {
