@@ -101,7 +101,7 @@ run_classes() {
   test_lane network 0 "$network" "$@" -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
   test_lane swarms 0 "$swarms" "$@" -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
   # Under nice, Shoal does not give way to the other tests.
-  test_lane stories 1 "$(grep -E "$stories" <<<"$units")" "$@" -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
+  test_lane stories 1 "$(grep -E "$stories" <<<"$units")" "$@" -Dshoal.test.forks=2 -Dshoal.test.jit=-XX:TieredStopAtLevel=1 surefire:test
   test_lane compute 19 "$(grep -E "$compute_tests" <<<"$units")" "$@" -Dshoal.test.forks=$forks -Dshoal.test.jit="$late_c2" surefire:test
   test_lane allocation 19 "$(grep -E "$allocation_tests" <<<"$units")" "$@" surefire:test
   set -- "$@" failsafe:integration-test failsafe:verify

@@ -16,7 +16,6 @@ import tools.jackson.databind.json.JsonMapper;
  * A wait is a line with its seconds, which goes again. Bars and waits need a terminal. Any thread may call it.
  */
 public final class ProgressDisplay implements AutoCloseable {
-
     /** This turns wrapping off (DECAWM of the VT100), because wrapped lines cannot be redrawn. */
     private static final String CUT = "\u001b[?7l";
 

@@ -280,7 +280,7 @@ public final class ConfigCommand implements Callable<Integer> {
         if (signer != null) {
             sign(signer, key, value == null ? defaults.value(key) : value);
         }
-        changed.write();
+
         JsonNode now = value(changed, key);
         String overriding =
                 machine == null || signer != null ? "" : new Background(environment, machine).overriding(key);
@@ -292,6 +292,7 @@ public final class ConfigCommand implements Callable<Integer> {
                         && !holdsAtOnce(machine, key, now, saved)
                 ? machine
                 : null;
+        changed.write(); // A value that the running machine has refused is not saved.
         if (json) {
             environment.println(JsonMapper.shared().createObjectNode().set(key, now));
             return CommandLine.ExitCode.OK;
@@ -307,9 +308,8 @@ public final class ConfigCommand implements Callable<Integer> {
         return stale == null ? CommandLine.ExitCode.OK : offerRestart(stale);
     }
 
-    /** @param before are saved again if the machine refuses the value */
-    private boolean holdsAtOnce(MachineStore running, String key, JsonNode value, SavedSettings before)
-            throws IOException {
+    /** @throws ProfileException if the machine refuses the value */
+    private boolean holdsAtOnce(MachineStore running, String key, JsonNode value, SavedSettings before) {
         Reply.Setting reply;
         try (var display = new ProgressDisplay(environment)) {
             display.show("applying it");
@@ -318,7 +318,7 @@ public final class ConfigCommand implements Callable<Integer> {
             return false;
         }
         if (reply.refusal() != null) {
-            before.write();
+
             throw new ProfileException(key + " stays " + shown(key, value(before, key)) + ": " + reply.refusal());
         }
         return reply.holds();
