@@ -158,6 +158,9 @@ final class ComputePart {
     Optional<String> replace(Profile next) throws IOException {
         Machine.Running running = machine.running();
         offer = new CompletableFuture<>();
+        if (machine.holdsLayers()) {
+            LOG.warn("a setting has changed, so this machine loads its layers anew");
+        }
         // The layers are dropped behind the present micro-batch, however long that takes.
         Blocking.await(running.bus().ask(Addresses.UNLOAD_ALL, true));
         while (!deployments.isEmpty()) {

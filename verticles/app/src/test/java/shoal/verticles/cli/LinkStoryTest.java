@@ -1,6 +1,7 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -63,5 +64,21 @@ final class LinkStoryTest {
             desk.awaitLog("is there again");
             assertEquals(answer.texts(), List.of(Streams.answer(laptop.restart(), 200)));
         }
+    }
+
+    @Test
+    void aChangeOfThreadsDoesNotWaitForLayersThatStillTravel() throws Exception {
+        var desk = testbed.on("desk").up(MODEL, Checkout.SPLIT);
+        var laptop = testbed.on("laptop").link(Conditions.PERFECT.withRate(400_000, Duration.ofSeconds(1)));
+        laptop.join(desk.invitation(), "--no-standby")
+                .awaitLog("[LOAD_SHARD] Shard ")
+                .awaitStart();
+
+        assertEquals("compute.threads is 1.", laptop.command("config", "set", "threads", "1"));
+
+        assertFalse(laptop.machine().out().contains("are ready here"), laptop::said);
+        laptop.reconnect();
+        desk.awaitLine("ready on ");
+        assertFalse(Streams.answer(laptop, 5).isEmpty());
     }
 }
