@@ -175,6 +175,10 @@ final class PullStoryTest {
         var back = on("laptop").join("--no-standby", "--set", memory).awaitStart();
         testbed.await(() -> row(desk, NAME).path("state").asString("").equals("pulling")
                 && !names(back).isEmpty());
+        // The desk plans only with the machines that it reaches, and first has to give up its connection from before
+        // the crash.
+        testbed.await(() ->
+                desk.attempt("search", "smollm", "--json").json().path("absent").isEmpty());
         flow.release();
         testbed.await(() -> disk(desk, NAME, "desk").path("bytes").asLong(0) > 1_000_000);
     }

@@ -802,12 +802,26 @@ public final class QuicEndpoint implements Peers {
         QuicPeer before = peers.get(peer.id());
         if (before == null || !before.isOpen()) {
             peers.put(peer.id(), peer);
+        } else if (peer.role() != Role.CLIENT) { // A command may have its machine's key.
+            replaceIfDead(before, peer);
         }
         if (peer.isReachable()) {
             remember(peer.contact());
         }
         LOG.debug("connected with {}", peer);
         peerListeners.forEach(listener -> listener.accept(peer));
+    }
+
+    private void replaceIfDead(QuicPeer earlier, QuicPeer later) {
+        new StaleCheck(loop, earlier, later).isDead().onSuccess(isDead -> {
+            if (isDead) {
+                closed(earlier);
+                lost(earlier);
+                if (peers.putIfAbsent(later.id(), later) == null) {
+                    peerListeners.forEach(listener -> listener.accept(later));
+                }
+            }
+        });
     }
 
     private void lost(QuicPeer peer) {
