@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.SocketException;
@@ -228,7 +229,7 @@ final class GuestsIT {
     private void awaitSwarm(Streams streams, Predicate<JsonNode> wanted) throws IOException, InterruptedException {
         try {
             streams.awaitSwarm(wanted);
-        } catch (AssertionError never) {
+        } catch (AssertionError | UncheckedIOException never) {
             throw new AssertionError("seed " + seed + "\n" + coordinator.said(), never);
         }
     }

@@ -66,9 +66,11 @@ final class HomesIT {
 
     @AfterEach
     void end() {
-        testbed.close();
-        if (Files.exists(Path.of(lab))) {
-            testbed.on("lab").launch(List.of("bash", lab, "down")).awaitExit();
+        try (Testbed ending = testbed) {
+            ending.running().forEach(Run::close);
+            if (Files.exists(Path.of(lab))) {
+                ending.on("lab").launch(List.of("bash", lab, "down")).awaitExit();
+            }
         }
     }
 
