@@ -17,7 +17,6 @@ import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
@@ -162,7 +161,7 @@ final class ComputePart {
             LOG.warn("a setting has changed, so this machine loads its layers anew");
         }
         // The layers are dropped behind the present micro-batch, however long that takes.
-        Blocking.await(running.bus().ask(Addresses.UNLOAD_ALL, true));
+        running.bus().await(running.bus().ask(Addresses.UNLOAD_ALL, true));
         while (!deployments.isEmpty()) {
             running.undeploy(deployments.removeLast());
         }

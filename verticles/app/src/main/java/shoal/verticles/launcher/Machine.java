@@ -314,8 +314,7 @@ public final class Machine implements AutoCloseable {
         return tracer;
     }
 
-    @Nullable
-    ComputePart compute() {
+    @Nullable ComputePart compute() {
         return compute;
     }
 

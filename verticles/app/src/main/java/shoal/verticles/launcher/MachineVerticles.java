@@ -182,8 +182,7 @@ final class MachineVerticles {
     }
 
     /** The HTTP server, or null if the machine has none. */
-    @Nullable
-    ApiVerticle api(ServerKeys keys) {
+    @Nullable ApiVerticle api(ServerKeys keys) {
         return !machine.has(Part.API) || !profile.api().enabled()
                 ? null
                 : new ApiVerticle(environment, quic, bus, profile, apiKey())

@@ -43,14 +43,12 @@ public interface Membership {
     String name();
 
     /** Judges other machines; null in a cluster without invitations. */
-    @Nullable
-    Admission admission();
+    @Nullable Admission admission();
 
     InstantSource clock();
 
     /** Accepts the names of the files that {@code torrent.public} publishes; null for all. */
-    @Nullable
-    Predicate<String> published();
+    @Nullable Predicate<String> published();
 
     /** Whether others take the machine's layers over before it ends. */
     boolean handsOver();

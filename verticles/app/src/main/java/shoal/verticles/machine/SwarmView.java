@@ -48,8 +48,7 @@ public final class SwarmView {
     }
 
     /** Null on a machine that may not ask. */
-    @Nullable
-    String page() {
+    @Nullable String page() {
         return page;
     }
 
@@ -154,5 +153,10 @@ public final class SwarmView {
         Promise<T> done = Promise.promise();
         loop.runOnContext(_ -> task.get().onComplete(done));
         return done.future();
+    }
+
+    /** As {@link CommandBus#await}. */
+    public <T> T await(Future<T> future) {
+        return bus.await(future);
     }
 }

@@ -27,6 +27,9 @@ public final class Checkout {
     /** For {@code up}: each of two machines computes some layers. */
     static final String SPLIT = "--set=coordinator.nodes=2";
 
+    /** Five of the bundled model's eight layers fit. Without such a limit, the speeds that a busy computer shows may undo a split. */
+    static final String FIVE_LAYERS = "--set=compute.memoryBytes=5000000";
+
     /** The tests of the README's promises give roles the flags of users too. */
     private static final boolean IS_PROMISE = Boolean.getBoolean("shoal.promise");
 

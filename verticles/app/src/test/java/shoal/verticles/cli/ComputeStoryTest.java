@@ -48,9 +48,9 @@ final class ComputeStoryTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {Checkout.SPLIT, "--set=coordinator.groups=always"})
+    @ValueSource(strings = {Checkout.FIVE_LAYERS, "--set=coordinator.groups=always"})
     void answersGoOnWhileEachOfTwoMachinesChanges(String sharing) throws Exception {
-        var desk = testbed.on("desk").up(MODEL, sharing, Checkout.WITHOUT_DRAFTS);
+        var desk = testbed.withOptions(sharing).on("desk").up(MODEL, Checkout.WITHOUT_DRAFTS);
         var laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
         for (Computer changed : List.of(laptop, desk)) {
             testbed.await(() -> layers(desk, "laptop") > 0 && layers(desk, "desk") > 0

@@ -36,7 +36,7 @@ final class LinkStoryTest {
     void anAnswerIsTheSameOverASlowLossyAndJitteryLink() throws Exception {
         Conditions wifi =
                 Conditions.of(0.02, 10).withJitter(Duration.ofMillis(10)).withRate(50_000_000, Duration.ofMillis(100));
-        var desk = testbed.on("desk").up(MODEL, Checkout.SPLIT, Checkout.WITHOUT_DRAFTS);
+        var desk = testbed.on("desk").up(MODEL, Checkout.FIVE_LAYERS, Checkout.WITHOUT_DRAFTS);
         var laptop = testbed.on("laptop").link(wifi).join(desk.invitation());
         desk.awaitLine("laptop (layers ");
 
@@ -50,16 +50,17 @@ final class LinkStoryTest {
 
     @Test
     void anAnswerSurvivesACutAndTheMachineComesBack() throws Exception {
-        var desk = testbed.on("desk").up(MODEL, Checkout.SPLIT, Checkout.WITHOUT_DRAFTS);
+        var desk = testbed.on("desk").up(MODEL, Checkout.FIVE_LAYERS, Checkout.WITHOUT_DRAFTS);
         var laptop = testbed.on("laptop").link(Conditions.of(0, 2)).join(desk.invitation());
         try (var client = new Streams(desk.awaitLine("laptop (layers "), 200)) {
             Streams.UnderWay answer = client.begin(1);
             answer.awaitAll();
 
             laptop.cut();
+            desk.awaitLog("it has been silent").command("config", "set", "memory", "1G");
 
             assertTrue(answer.told().getFirst().last().at("/shoal/recoveries").asInt() > 0);
-            desk.awaitLog("it has been silent");
+
             laptop.reconnect();
             desk.awaitLog("is there again");
             assertEquals(answer.texts(), List.of(Streams.answer(laptop.restart(), 200)));
@@ -68,7 +69,7 @@ final class LinkStoryTest {
 
     @Test
     void aChangeOfThreadsDoesNotWaitForLayersThatStillTravel() throws Exception {
-        var desk = testbed.on("desk").up(MODEL, Checkout.SPLIT);
+        var desk = testbed.on("desk").up(MODEL, Checkout.FIVE_LAYERS);
         var laptop = testbed.on("laptop").link(Conditions.PERFECT.withRate(400_000, Duration.ofSeconds(1)));
         laptop.join(desk.invitation(), "--no-standby")
                 .awaitLog("[LOAD_SHARD] Shard ")

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 
 /** A swarm loses a member, its owner, or its last administrator, and its model answers all the same. */
@@ -37,13 +38,15 @@ final class LossStoryTest {
 
     @Test
     void anAnswerSurvivesTheCrashOfOneOfThreeMachines() throws Exception {
-        var desk = testbed.on("desk").up(MODEL, "--set=coordinator.nodes=3", Checkout.WITHOUT_DRAFTS);
-        testbed.on("laptop").join(desk.invitation());
-        var attic = testbed.on("attic").join(desk.invitation());
-        try (Streams client = new Streams(desk.awaitLine("attic (layers "), 300)) {
+        testbed.withOptions(Checkout.FIVE_LAYERS);
+        var desk = testbed.on("desk").up(MODEL, Checkout.WITHOUT_DRAFTS);
+        var laptop = testbed.on("laptop").join(desk.invitation());
+        var attic = testbed.on("attic").join(desk.invitation()).awaitStart();
+        try (Streams client = new Streams(desk.awaitLine("ready on "), 300)) {
+            Computer victim = serves(client, attic) ? attic : laptop;
             Streams.UnderWay answer = client.begin(1);
             answer.awaitAll();
-            attic.crash();
+            victim.crash();
 
             assertTrue(answer.told().getFirst().last().at("/shoal/recoveries").asInt() > 0);
             assertEquals(List.of(Streams.answer(desk, 300)), answer.texts());
@@ -105,6 +108,14 @@ final class LossStoryTest {
         }
         assertTrue(laptop.command("leave").contains("The owner was not told"));
         assertEquals(0, laptop.machine().awaitExit());
+    }
+
+    private static boolean serves(Streams client, Computer member) throws Exception {
+        return client.swarm()
+                .path("nodes")
+                .valueStream()
+                .anyMatch(node -> node.path("name").asString("").equals(member.name)
+                        && node.path("state").asString().equals("serving"));
     }
 
     /** With the size and the time of each. */

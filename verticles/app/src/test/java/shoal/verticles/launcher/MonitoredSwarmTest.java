@@ -50,11 +50,13 @@ class MonitoredSwarmTest {
             collector = spans;
             swarm = roles;
             String traced = "trace.endpoint=" + collector.endpoint();
+
             swarm.start(Role.COORDINATOR, "coordinator", NO_BUS, traced, "health.port=0", "coordinator.nodes=2");
             String probes = probes();
             assertEquals(List.of(200, 503), List.of(status(probes + "/livez"), status(probes + "/readyz")));
-            swarm.start(Role.NODE, "a", NO_BUS, traced);
-            swarm.start(Role.NODE, "b", NO_BUS, traced);
+            // Without a limit, the speeds that a busy computer shows may give one node all layers.
+            swarm.start(Role.NODE, "a", NO_BUS, traced, SmallSwarm.FIVE_LAYERS);
+            swarm.start(Role.NODE, "b", NO_BUS, traced, SmallSwarm.FIVE_LAYERS);
             swarm.log.awaitLine("ready: .*");
             assertEquals(200, status(probes + "/readyz"));
 
@@ -118,6 +120,7 @@ class MonitoredSwarmTest {
         swarm.onFrame = frame -> {
             if (frame instanceof Frame.Activation && steps.incrementAndGet() == 3) {
                 swarm.running(last).peers().close();
+                swarm.liftMemoryLimit(last.equals("a") ? "b" : "a");
             }
         };
         String trace = "2".repeat(32);

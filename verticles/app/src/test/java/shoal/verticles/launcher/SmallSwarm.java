@@ -50,6 +50,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.pieces.CapturedLog;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** A rendezvous, nodes and a coordinator in this process, with the shipped profiles, over the bundled model as one unsplit file. */
 final class SmallSwarm implements AutoCloseable {
@@ -219,6 +220,16 @@ final class SmallSwarm implements AutoCloseable {
     /** Ends a role, and waits until its store is free. */
     void stop(String name) throws Exception {
         machines.remove(name).close();
+    }
+
+    /** It does not wait. */
+    void liftMemoryLimit(String name) {
+        threads.submit(() -> {
+            machines.get(name)
+                    .change(profile ->
+                            profile.withSetting("compute.memoryBytes", JsonNodeFactory.instance.numberNode(0)));
+            return null;
+        });
     }
 
     void end(String name) {

@@ -24,8 +24,7 @@ record ForeignCopies(HubSettings settings, ResolveListener listener) {
     private static final int BUFFER_BYTES = 1 << 20;
 
     /** The first of these files, if other programs have all of them; else null. */
-    @Nullable
-    Path find(List<HubFile> parts) throws IOException {
+    @Nullable Path find(List<HubFile> parts) throws IOException {
         List<Path> candidates = settings.libraries().files();
         var found = new LinkedHashMap<String, Path>();
         for (HubFile part : parts) {
@@ -39,8 +38,7 @@ record ForeignCopies(HubSettings settings, ResolveListener listener) {
     }
 
     /** The newest file of the same name, in an earlier snapshot or another program's folder; null if there is none. */
-    @Nullable
-    Path earlierVersion(HubAddress address, HubFile file) {
+    @Nullable Path earlierVersion(HubAddress address, HubFile file) {
         return settings.libraries().files().stream()
                 .filter(path -> path.toString().endsWith(GgufChoice.fileName(file.path()))
                         && path.toString().contains(address.modelName()))

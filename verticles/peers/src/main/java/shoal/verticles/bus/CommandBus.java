@@ -1,5 +1,6 @@
 package shoal.verticles.bus;
 
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.ThreadingModel;
@@ -10,12 +11,17 @@ import io.vertx.core.eventbus.MessageConsumer;
 import io.vertx.core.eventbus.ReplyException;
 import io.vertx.core.eventbus.ReplyFailure;
 import io.vertx.core.internal.ContextInternal;
+import io.vertx.core.internal.VertxInternal;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -237,6 +243,30 @@ public final class CommandBus {
     }
 
     // --------------------------------------------------------------------------------------- within the process
+
+    /**
+     * Waits on a thread that may block. A machine that ends completes none of its futures, so the wait ends with the machine.
+     *
+     * @throws CancellationException if the machine has ended
+     */
+    public <T> T await(Future<T> future) {
+        if (Context.isOnEventLoopThread()) {
+            throw new IllegalStateException("an event loop may not wait");
+        }
+        CompletableFuture<T> result = future.toCompletionStage().toCompletableFuture();
+        while (!result.handle((_, _) -> true)
+                .completeOnTimeout(false, 1, TimeUnit.SECONDS)
+                .join()) {
+            if (((VertxInternal) vertx).closeFuture().isClosed()) {
+                throw new CancellationException("this machine has ended");
+            }
+        }
+        try {
+            return result.join();
+        } catch (CompletionException failure) {
+            throw failure.getCause() instanceof RuntimeException cause ? cause : failure;
+        }
+    }
 
     /** @param confirmed as in {@link Addresses#PICTURE} */
     public Future<SwarmPicture> picture(boolean confirmed) {

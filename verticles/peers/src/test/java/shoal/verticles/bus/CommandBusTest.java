@@ -11,6 +11,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.lang.ref.Cleaner;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -72,5 +73,16 @@ final class CommandBusTest {
                     return Future.succeededFuture();
                 })
                 .await();
+    }
+
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void aWaitEndsWithItsMachine() {
+        Vertx ending = Vertx.vertx();
+        var own = new CommandBus(ending);
+        assertEquals(1, own.await(Future.succeededFuture(1)));
+        ending.close().await();
+        assertThrows(
+                CancellationException.class, () -> own.await(Promise.promise().future()));
     }
 }

@@ -101,8 +101,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             KvBackupSender copies,
             StageOutputs ways,
             @Nullable ExpertReports experts) {
-        @Nullable
-        FrameStream next() {
+        @Nullable FrameStream next() {
             return ways.next();
         }
 
@@ -703,8 +702,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Runs on the computing thread, and returns a frame to send or null. */
     private interface Task {
-        @Nullable
-        Frame run(Member member);
+        @Nullable Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {

@@ -35,7 +35,6 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.hub.DiskSpace;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.PeerConnection;
@@ -85,7 +84,7 @@ final class Deliveries {
                             stage,
                             ask(stage.machine(), new Delivery.Bring(files.root(), stage.layers()), BRING_TIMEOUT)));
             asked.forEach((stage, answer) -> {
-                if (Blocking.await(answer.otherwiseEmpty()) instanceof Delivery.Brought now) {
+                if (host.bus().await(answer.otherwiseEmpty()) instanceof Delivery.Brought now) {
                     progress.heard(stage, now, System.nanoTime());
                 } else {
                     progress.failed(stage);
@@ -120,8 +119,9 @@ final class Deliveries {
         for (Survey.Seen seen : survey.machines()) {
             if (seen.isOn()
                     && seen.member().right().includes(Right.COORDINATE)
-                    && Blocking.await(ask(seen.member().id(), new Delivery.AskPlan(root), PLAN_TIMEOUT)
-                                    .otherwiseEmpty())
+                    && host.bus()
+                                    .await(ask(seen.member().id(), new Delivery.AskPlan(root), PLAN_TIMEOUT)
+                                            .otherwiseEmpty())
                             instanceof Delivery.Plan plan) {
                 return plan.stages();
             }
@@ -157,7 +157,8 @@ final class Deliveries {
         return switch (question) {
             case Delivery.AskPlan(Hash256 root) -> {
                 var stages = new ArrayList<ModelFiles.Share>();
-                Blocking.await(host.bus().ask(Addresses.FORECAST, root))
+                host.bus()
+                        .await(host.bus().ask(Addresses.FORECAST, root))
                         .forEach((machine, runs) ->
                                 runs.forEach(layers -> stages.add(new ModelFiles.Share(machine, layers))));
                 yield new Delivery.Plan(stages);
@@ -214,7 +215,7 @@ final class Deliveries {
     }
 
     private void fetch(ModelFiles files, Local.Part part, Coming layers) throws IOException {
-        Blocking.await(host.bus().ask(Addresses.FETCH, Holding.part(files.weights(), new Local.Part.Header())));
+        host.bus().await(host.bus().ask(Addresses.FETCH, Holding.part(files.weights(), new Local.Part.Header())));
         StoredFile here = host.store().find(files.root()).orElseThrow();
         Bitfield pieces = PartNeeds.of(here, part).pieces();
         long lacking = pieces.minus(here.verified()).sizeIn(here.metainfo().pieces());
@@ -223,7 +224,10 @@ final class Deliveries {
             throw new IOException("its disk has no room for " + DiskSpace.format(lacking) + " more.");
         }
         layers.pieces = pieces;
-        Blocking.await(host.bus()
-                .ask(Addresses.FETCH, Holding.part(files.weights(), part).as(Urgency.SOON)));
+        host.bus()
+                .await(host.bus()
+                        .ask(
+                                Addresses.FETCH,
+                                Holding.part(files.weights(), part).as(Urgency.SOON)));
     }
 }

@@ -33,7 +33,6 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.driver.MachineDriver;
 
 /** Drives the {@link DiskKeeper}. Its looks and chores run on threads that end with their work. Any thread may call it. */
@@ -176,12 +175,13 @@ final class DiskChores {
         Set<String> pulling = pulls.runningNames();
         ModelList list = host.list();
         // A machine that computes nothing does not answer.
-        Set<Hash256> loaded = Blocking.await(host.bus()
-                .ask(Addresses.LOADED, new Local.AskLoaded())
-                .map(all -> all.shards().stream()
-                        .flatMap(shard -> shard.files().stream())
-                        .collect(Collectors.toSet()))
-                .otherwise(Set.of()));
+        Set<Hash256> loaded = host.bus()
+                .await(host.bus()
+                        .ask(Addresses.LOADED, new Local.AskLoaded())
+                        .map(all -> all.shards().stream()
+                                .flatMap(shard -> shard.files().stream())
+                                .collect(Collectors.toSet()))
+                        .otherwise(Set.of()));
         return new Input.Looked(list, kept(), host.book().isOwner(), claims, pulling, loaded);
     }
 

@@ -19,7 +19,6 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.store.StoredFile;
@@ -153,7 +152,7 @@ final class Holding {
     }
 
     private void fetch(Local.FetchFile wish) {
-        Blocking.await(host.bus().ask(Addresses.FETCH, wish));
+        host.bus().await(host.bus().ask(Addresses.FETCH, wish));
     }
 
     private void bringShare(StoredFile here) throws IOException {

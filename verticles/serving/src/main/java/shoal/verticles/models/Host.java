@@ -5,6 +5,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
 import shoal.codec.base.Bounds;
 import shoal.codec.models.ModelList;
 import shoal.verticles.bus.CommandBus;
@@ -32,7 +33,12 @@ record Host(SwarmBook book, CommandBus bus, ShardStore store, ModelDisk disk, En
 
     /** Such a thread is never interrupted, since that would close the store's files. It looks at a flag between its steps. */
     static void startThread(String name, Runnable work) {
-        Thread.ofPlatform().daemon().name(name).start(work);
+        Thread.ofPlatform().daemon().name(name).start(() -> {
+            try {
+                work.run();
+            } catch (CancellationException ended) { // The machine has ended, and its next start goes on with the work.
+            }
+        });
     }
 
     static String reason(Throwable failure) {

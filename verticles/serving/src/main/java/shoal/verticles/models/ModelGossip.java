@@ -28,7 +28,6 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
@@ -99,17 +98,16 @@ final class ModelGossip {
         ModelList list;
         do { // A report from before a change would lack the new model.
             list = book.models().list();
-            Blocking.await(
-                    Future.<Void>future(done -> context.runOnContext(_ -> call().onComplete(_ -> done.complete()))));
+            bus.await(Future.<Void>future(done -> context.runOnContext(_ -> call().onComplete(_ -> done.complete()))));
         } while (!list.equals(book.models().list()));
-        return Blocking.await(bus.picture(false)).survey(list);
+        return bus.await(bus.picture(false)).survey(list);
     }
 
     /** What the other members have said last, without asking them. It blocks on the own disk. */
     Survey lastSurvey() throws Exception {
         ModelList list = book.models().list();
         tell(book.machine(), own.call());
-        return Blocking.await(bus.picture(false)).survey(list);
+        return bus.await(bus.picture(false)).survey(list);
     }
 
     private boolean tell(NodeId machine, DiskReport report) {

@@ -18,7 +18,6 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
@@ -28,7 +27,7 @@ record OlderOwner(Host host, Peers peers) {
 
     /** Returns false while that owner has not hashed all of its models. */
     boolean listModels() throws IOException {
-        PeerConnection owner = Blocking.await(peers.connected()).stream()
+        PeerConnection owner = host.bus().await(peers.connected()).stream()
                 .filter(peer -> peer.id().equals(host.book().owner())
                         && peer.role() == Role.RENDEZVOUS
                         && !peer.has(Feature.MODELS))
@@ -38,7 +37,7 @@ record OlderOwner(Host host, Peers peers) {
             return true;
         }
         Map<String, Frame.FileEntry> seeded = ((Frame.FileList)
-                        Blocking.await(owner.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT)))
+                        host.bus().await(owner.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT)))
                 .files().stream().collect(Collectors.toMap(Frame.FileEntry::name, file -> file, (first, _) -> first));
         boolean hasAll = true;
         for (SwarmModel model : host.book().models().all()) {
@@ -53,7 +52,8 @@ record OlderOwner(Host host, Peers peers) {
 
     private void list(SwarmModel model, Frame.FileEntry weights, Frame.@Nullable FileEntry projector)
             throws IOException {
-        Path header = Blocking.await(host.bus().ask(Addresses.FETCH, Holding.part(weights, new Local.Part.Header())))
+        Path header = host.bus()
+                .await(host.bus().ask(Addresses.FETCH, Holding.part(weights, new Local.Part.Header())))
                 .path();
         ModelFiles files = ModelDisk.whole(
                 header,

@@ -21,7 +21,6 @@ import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.ModelOrder;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
@@ -39,8 +38,8 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
             return original;
         }
         var made = new ArrayList<Path>();
-        Path header = Blocking.await(
-                        host.bus().ask(Addresses.FETCH, Holding.part(original.weights(), new Local.Part.Header())))
+        Path header = host.bus()
+                .await(host.bus().ask(Addresses.FETCH, Holding.part(original.weights(), new Local.Part.Header())))
                 .path();
         try (ModelFile model = Model.openHeader(header)) {
             Path adapter = names.adapter().isEmpty() ? null : make(names.adapter(), true, model, made);

@@ -47,8 +47,7 @@ final class ComingShard implements Local.Coming {
     }
 
     /** Null while the file has not begun to come. */
-    @Nullable
-    Hash256 root() {
+    @Nullable Hash256 root() {
         return root;
     }
 
@@ -76,8 +75,7 @@ final class ComingShard implements Local.Coming {
     }
 
     /** Layers that have been taken over; null while none has begun. */
-    @Nullable
-    Integer layersReady() {
+    @Nullable Integer layersReady() {
         return layersReady;
     }
 

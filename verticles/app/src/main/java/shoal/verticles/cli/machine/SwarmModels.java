@@ -142,8 +142,7 @@ public record SwarmModels(
     }
 
     /** What could make a pulled model's answers faster; null if nothing is known, or the swarm has it. */
-    @Nullable
-    DraftOffer offer(String typed, JsonNode pulled, SwarmStoreOption store) throws IOException, InterruptedException {
+    @Nullable DraftOffer offer(String typed, JsonNode pulled, SwarmStoreOption store) throws IOException, InterruptedException {
         if (pulled.path("has_draft_file").asBoolean(false)) {
             return null;
         }

@@ -23,7 +23,6 @@ import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.NearbySwarms;
@@ -245,7 +244,7 @@ public final class JoinCommand implements Callable<Integer> {
                         waitsFor.isEmpty()
                                 ? "ready, and this machine coordinates"
                                 : ErrorLine.printable(book.inventory().spell(waitsFor))));
-                console.begin(Blocking.await(member.view().pages()));
+                console.begin(member.view().await(member.view().pages()));
                 member.hasToldItsStart();
                 if (!member.follow()) {
                     throw new IOException(

@@ -20,7 +20,6 @@ import shoal.codec.residency.ModelState;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
-import shoal.verticles.client.Blocking;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.machine.ArrivingFile;
@@ -114,7 +113,7 @@ final class OwnerConsole implements AutoCloseable {
         tellReach(ErrorLine.printable(owner.router())); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
-        Reply.Pages pages = Blocking.await(view.pages());
+        Reply.Pages pages = view.await(view.pages());
         String page = pages.page();
         out.println("page and API  " + page + StatusText.forPeople(pages));
         out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
@@ -180,7 +179,7 @@ final class OwnerConsole implements AutoCloseable {
         int ready = 0;
         boolean waitsForNodes = false;
         Set<String> kept = kept();
-        for (JsonNode model : Blocking.await(view.picture(false).compose(view::models))) {
+        for (JsonNode model : view.await(view.picture(false).compose(view::models))) {
             String name = model.path("model").asString("");
             if (!name.isEmpty() && !kept.contains(name)) {
                 continue;
@@ -209,7 +208,7 @@ final class OwnerConsole implements AutoCloseable {
 
     /** The models that {@code up} has named, as far as they are meant to be in memory now. The others come and go in silence. */
     private Set<String> kept() {
-        Set<String> loaded = Blocking.await(view.picture(false)).loads().stream()
+        Set<String> loaded = view.await(view.picture(false)).loads().stream()
                 .map(ModelState::file)
                 .collect(Collectors.toSet());
         return book.models().all().stream()
