@@ -7,6 +7,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -21,19 +22,21 @@ import shoal.verticles.testbed.Testbed;
 /** The namespaces that {@code lab.py} makes, a rendezvous on their public host, and the processes in the homes. */
 final class RoutedHomes implements AutoCloseable {
     static final String RELAY = "203.0.113.1";
+    private static final Duration PATIENCE = Duration.ofSeconds(90);
 
     private final String name = "shoal-" + ProcessHandle.current().pid() + "-" + Long.toHexString(System.nanoTime());
     private final Run script;
     private final Testbed testbed = Testbed.ofProcesses(
                     Files.createTempDirectory("shoal-bench-nat-"), FatJar.withFlags())
-            .asScratch(null);
+            .asScratch(null)
+            .withPatience(PATIENCE);
 
     /** @param delayMillis each way across the public net */
     RoutedHomes(List<Router> homes, int delayMillis) throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of("python3", "-c", script("lab.py"), name, String.valueOf(delayMillis)));
         homes.forEach(router -> command.add(router.toString()));
         // The testbed would kill the script, which must remove its namespaces when its input ends.
-        script = new Run("the lab", new ProcessBuilder(command).start(), testbed.directory(), Run.PATIENCE);
+        script = new Run("the lab", new ProcessBuilder(command).start(), testbed.directory(), PATIENCE);
         try {
             script.awaitMatch("^ready$");
         } catch (UncheckedIOException failure) {

@@ -40,6 +40,11 @@ final class HomeEvening {
     private static final int KILLED_AT_PIECE = 3;
     private static final int ANSWERS_AFTER_RETURN = 3;
     private static final Duration BETWEEN_THEM = Duration.ofSeconds(20);
+    private static final Duration START = Duration.ofMinutes(5);
+
+    /** The first answer is silent while its layers travel. */
+    private static final Duration SILENCE = Duration.ofHours(1);
+
     private static final Duration ROUTERS_QUEUE = Duration.ofMillis(50);
     private static final Duration RESTING = Duration.ofSeconds(5);
     private static final Duration LONGEST_TRANSFERS = Duration.ofHours(2);
@@ -87,7 +92,7 @@ final class HomeEvening {
             throws IOException, InterruptedException {
         Testbed house = Testbed.onSwitch(Files.createTempDirectory("shoal-bench-home-"), FatJar.withFlags())
                 .asScratch(logs)
-                .withPatience(LONGEST_TRANSFERS)
+                .withPatience(START)
                 .withOptions("--set=compute.threads=1")
                 .variable("HF_HUB_OFFLINE", "1");
         keys.forEach(key -> house.withOptions("--set=" + key));
@@ -111,7 +116,7 @@ final class HomeEvening {
     static Client.Answer ask(Computer through, String model, String prompt, int tokens, IntConsumer heard)
             throws IOException, InterruptedException {
         return through.call(() -> {
-            try (var client = new Client(through.api(), LONGEST_TRANSFERS)) {
+            try (var client = new Client(through.api(), SILENCE)) {
                 return client.ask(
                         Client.greedy(tokens)
                                 .put("model", model)
@@ -154,7 +159,10 @@ final class HomeEvening {
     private void firstAnswer() throws IOException, InterruptedException {
         progress.accept("pulling, and asking …");
         long begun = System.nanoTime();
-        String said = desk.attempt("pull", model.toString()).awaitSuccess().output();
+        String said = desk.start("pull", model.toString())
+                .closeInput()
+                .awaitSuccessHoweverLong()
+                .output();
         Matcher pulled = Pattern.compile("the swarm has (\\S+)").matcher(said);
         if (!pulled.find()) {
             throw new IOException("pull named no model: " + said.strip());

@@ -123,11 +123,8 @@ final class ServingRoles implements AutoCloseable {
         Path seeds = Files.createDirectories(testbed.directory().resolve("seeds"));
         if (shape.split()) {
             testbed.on("rendezvous")
-                    .command(
-                            "split",
-                            model().toAbsolutePath().toString(),
-                            "--shards=" + shape.stages(),
-                            "--out=" + seeds);
+                    .start("split", model().toAbsolutePath().toString(), "--shards=" + shape.stages(), "--out=" + seeds)
+                    .awaitSuccessHoweverLong();
         } else {
             Files.createSymbolicLink(seeds.resolve("model.gguf"), model().toRealPath());
         }

@@ -163,7 +163,8 @@ final class ComputePart {
         // The layers are dropped behind the present micro-batch, however long that takes.
         running.bus().await(running.bus().ask(Addresses.UNLOAD_ALL, true));
         while (!deployments.isEmpty()) {
-            running.undeploy(deployments.removeLast());
+            // This has no deadline either, since an audit or a speed trial may still compute.
+            running.bus().await(running.peers().vertx().undeploy(deployments.removeLast()));
         }
         Optional<String> refusal = reopen(next);
         deploy(refusal.isEmpty() ? next : machine.profile());

@@ -165,11 +165,16 @@ public final class Testbed implements AutoCloseable {
 
     /** Looks again and again at what tells of no event, such as a list or a folder. */
     public void await(Callable<Boolean> condition) throws Exception {
-        await(condition, this::said);
+        await(condition, this::said, patience);
     }
 
     public static void await(Callable<Boolean> condition, Supplier<String> otherwise) throws Exception {
-        long deadline = System.nanoTime() + Run.PATIENCE.toNanos();
+        await(condition, otherwise, Run.PATIENCE);
+    }
+
+    private static void await(Callable<Boolean> condition, Supplier<String> otherwise, Duration longest)
+            throws Exception {
+        long deadline = System.nanoTime() + longest.toNanos();
         while (!condition.call()) {
             if (System.nanoTime() - deadline > 0) {
                 throw new TimeoutException(otherwise.get());

@@ -18,6 +18,7 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.LinkedHashMap;
@@ -72,7 +73,7 @@ final class PullStoryTest {
 
     @BeforeEach
     void open() throws IOException {
-        testbed = Checkout.story(directory);
+        testbed = Checkout.story(directory).withPatience(Duration.ofSeconds(90));
         testbed.variable("HF_ENDPOINT", hub.endpoint());
         testbed.variable("HF_HUB_OFFLINE", "0");
         testbed.variable("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1");

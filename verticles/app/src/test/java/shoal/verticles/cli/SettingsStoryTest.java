@@ -60,7 +60,7 @@ final class SettingsStoryTest {
         kitchen.command("down");
         assertRefused("does not run on this machine", kitchen.attempt("status"));
 
-        String started = kitchen.command("up", "--background");
+        String started = kitchen.command("serve", "--background");
         String code = Computer.code(started);
         try (var api = new Streams(kitchen.api(), 1)) {
             assertTrue(api.swarm().has("error"), "the key is still asked for");

@@ -2,6 +2,7 @@ package shoal.verticles.lab;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -13,6 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** Machines as Linux network namespaces, which have no way to the real network. They need root. */
 public final class Namespaces implements AutoCloseable {
+    private static final Duration PATIENCE = Duration.ofSeconds(90);
     private static final AtomicInteger COUNT = new AtomicInteger();
 
     private final String prefix = "shoal-" + ProcessHandle.current().pid() + "-" + COUNT.incrementAndGet() + "-";
@@ -77,7 +79,7 @@ public final class Namespaces implements AutoCloseable {
                         .redirectErrorStream(true)
                         .start(),
                 Path.of(""),
-                Run.PATIENCE);
+                PATIENCE);
         runs.add(run);
         return run;
     }

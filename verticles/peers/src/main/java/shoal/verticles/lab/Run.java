@@ -192,6 +192,12 @@ public final class Run implements AutoCloseable {
         return this;
     }
 
+    /** The same without a deadline, for work that grows with the model or the link. */
+    public Run awaitSuccessHoweverLong() {
+        process.onExit().join();
+        return awaitSuccess();
+    }
+
     /** A bench prints only the first line. */
     private synchronized UncheckedIOException failure(String what) {
         String line = name + " " + what + ": " + (both.isEmpty() ? "it said nothing" : both.getLast());
