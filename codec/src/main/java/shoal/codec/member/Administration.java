@@ -28,7 +28,23 @@ public final class Administration {
     /** The rest is for removals, and for what is done elsewhere meanwhile. */
     private static final int OWN_PART = 4;
 
+    /** Each restored backup adds one, until the owner hears of them and signs their union. */
+    public static final int MAX_ROSTERS = 8;
+
+    private record Fork(Signed signed, Roster roster) {
+        static final Comparator<Fork> NEWEST_FIRST = Comparator.comparingLong((Fork fork) -> -fork.roster.version())
+                .thenComparing(fork -> fork.signed.content());
+
+        Fork(Signed signed, NodeId founder) {
+            this(signed, Roster.open(signed, founder));
+        }
+    }
+
     private final NodeId founder;
+
+    /** The founder's rosters that no other one supersedes. */
+    private final List<Fork> forks;
+
     private final Signed signedRoster;
     private final Roster founders;
     private final Map<Hash256, Act> acts;
@@ -40,10 +56,11 @@ public final class Administration {
     private final Set<Act.Office> ended = new HashSet<>();
     private final Roster roster;
 
-    private Administration(NodeId founder, Signed signedRoster, Roster founders, Map<Hash256, Act> acts) {
+    private Administration(NodeId founder, List<Fork> forks, Map<Hash256, Act> acts) {
         this.founder = founder;
-        this.signedRoster = signedRoster;
-        this.founders = founders;
+        this.forks = forks;
+        signedRoster = forks.getFirst().signed;
+        founders = forks.getFirst().roster;
         this.acts = acts;
         removals = new Removals(swarm(), acts);
         roster = apply(acts.values().stream()
@@ -54,18 +71,35 @@ public final class Administration {
 
     /** @throws MalformedException unless the founder has signed the roster, and each act's author the act */
     public static Administration of(NodeId founder, SwarmRecords records) {
-        return new Administration(founder, records.roster(), Roster.open(records.roster(), founder), Map.of())
-                .with(records.acts());
+        return new Administration(founder, List.of(new Fork(records.roster(), founder)), Map.of()).with(records.acts());
     }
 
-    /** Takes up a roster that supersedes the own one, and all acts. @throws MalformedException as {@link #of} */
+    /** Takes up a roster that no known one supersedes, and all acts. @throws MalformedException as {@link #of} */
     public Administration merge(SwarmRecords other) {
-        Roster told = other.differsInRoster(records()) ? Roster.open(other.roster(), founder) : founders;
+        Fork told = other.differsInRoster(records()) ? new Fork(other.roster(), founder) : forks.getFirst();
         // Else a removed owner could found a swarm anew, and pass it off as this one.
-        if (told.owner().serial() != swarm() && (hasActs() || !other.acts().isEmpty())) {
+        if (told.roster.owner().serial() != swarm()
+                && (hasActs() || !other.acts().isEmpty())) {
             throw new MalformedException("the roster is of another swarm that the same machine has founded");
         }
-        return (told.supersedes(founders) ? withRoster(other.roster()) : this).with(other.acts());
+        return with(told).with(other.acts());
+    }
+
+    private Administration with(Fork told) {
+        if (told.roster.owner().serial() != swarm()) {
+            return told.roster.supersedes(founders) ? withRoster(told.signed) : this;
+        }
+        if (forks.stream()
+                .anyMatch(own ->
+                        own.signed.content().equals(told.signed.content()) || own.roster.supersedes(told.roster))) {
+            return this;
+        }
+        List<Fork> all = Stream.concat(
+                        Stream.of(told), forks.stream().filter(own -> !told.roster.supersedes(own.roster)))
+                .sorted(Fork.NEWEST_FIRST)
+                .limit(MAX_ROSTERS)
+                .toList();
+        return all.equals(forks) ? this : new Administration(founder, all, acts);
     }
 
     /**
@@ -84,7 +118,7 @@ public final class Administration {
         List<Act> kept = both.records().acts().stream()
                 .filter(act -> !act.author().equals(self) || theirs.contains(act.id()) || !both.isCutOff(act, theirs))
                 .toList();
-        return kept.size() == both.acts.size() ? both : of(founder, new SwarmRecords(both.signedRoster, kept));
+        return kept.size() == both.acts.size() ? both : new Administration(founder, both.forks, Map.of()).with(kept);
     }
 
     private boolean isCutOff(Act act, Set<Hash256> by) {
@@ -98,7 +132,7 @@ public final class Administration {
     }
 
     public Administration withRoster(Signed next) {
-        return new Administration(founder, next, Roster.open(next, founder), acts);
+        return new Administration(founder, List.of(new Fork(next, founder)), acts);
     }
 
     /** Passes over those whose authority does not go back to the founder. */
@@ -116,7 +150,7 @@ public final class Administration {
             return this;
         }
         requireRoom(all.values(), 1);
-        return new Administration(founder, signedRoster, founders, all);
+        return new Administration(founder, forks, all);
     }
 
     /** @param part of the room that they may take */
@@ -181,7 +215,9 @@ public final class Administration {
                 .forEach(ended::add);
         offices.keySet().removeAll(ended);
         // A roster treats its first member as the owner, so a removed one keeps that place until the end, under no key.
-        Roster now = last == null ? founders : last.withOwnerAt(new NodeId(Hash256.ZERO));
+        Roster now = last == null
+                ? forks.stream().map(Fork::roster).reduce(Roster::merge).orElseThrow()
+                : last.withOwnerAt(new NodeId(Hash256.ZERO));
         if (last != null && founders.charter().isPrivate()) {
             now = now.with(now.charter().madePrivate()); // Its remover may not have heard that it is.
         }
@@ -253,6 +289,11 @@ public final class Administration {
 
     public SwarmRecords records() {
         return new SwarmRecords(signedRoster, List.copyOf(acts.values()));
+    }
+
+    /** The founder's rosters beside that of {@link #records}. There are some after its store was restored from a backup, and their removals hold too. */
+    public List<Signed> otherRosters() {
+        return forks.stream().skip(1).map(Fork::signed).toList();
     }
 
     /** Whether the owner has ever appointed an administrator. From then on it too admits and removes by acts. */

@@ -92,6 +92,10 @@ public record Charter(
         return new Charter(name, cluster, isPrivate, others, relays, models, modelBytes, presets, settings);
     }
 
+    public Charter withoutModels() {
+        return new Charter(name, cluster, isPrivate, addresses, relays, List.of(), 0, Map.of(), settings);
+    }
+
     Charter madePrivate() {
         return new Charter(name, cluster, true, addresses, relays, models, modelBytes, presets, settings);
     }

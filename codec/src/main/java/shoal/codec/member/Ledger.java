@@ -1,5 +1,6 @@
 package shoal.codec.member;
 
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -9,6 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
@@ -105,6 +107,9 @@ public record Ledger(List<Entry> entries) {
             return new Redeemed(this, roster, new Membership(known.get().serial(), machine, invitation.right()));
         }
         requireValid(entry, nowSeconds);
+        if (roster.removed().contains(serial)) {
+            throw new NotAdmittedException("the membership that this invitation gave has ended." + REMEDY);
+        }
         if (roster.isFull()) {
             throw new NotAdmittedException(
                     "the swarm is full: it has " + roster.members().size() + " of " + Roster.MAX_MEMBERS
@@ -135,6 +140,25 @@ public record Ledger(List<Entry> entries) {
                         .toList()),
                 roster.with(member),
                 new Membership(serial, machine, invitation.right()));
+    }
+
+    /**
+     * The serial of a machine's next admission by a ticket. A ledger from a backup may have forgotten that use. It then gives the same serial
+     * again, for which a removal still holds.
+     */
+    public long serialFor(Hash256 ticket, NodeId machine) {
+        long uses = entries.stream()
+                .filter(entry -> entry.invitation().ticket().equals(ticket))
+                .flatMap(entry -> entry.usedBy().stream())
+                .filter(machine::equals)
+                .count();
+        return ByteBuffer.wrap(Hash256.sha256(new ByteWriter()
+                                .putHash(ticket)
+                                .putHash(machine.hash())
+                                .putVarint(uses)
+                                .toBytes())
+                        .toBytes())
+                .getLong();
     }
 
     /** Only the roster lets a member take over; it was invited to compute. */

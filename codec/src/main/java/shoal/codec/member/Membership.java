@@ -12,7 +12,7 @@ import shoal.codec.wire.Right;
  * The owner's word that a machine's key belongs to the swarm. It has no expiry, so no clock can shut a member out; it ends when the
  * roster lists its serial as removed.
  *
- * @param serial random, and new with each admission
+ * @param serial new with each admission
  */
 public record Membership(long serial, NodeId machine, Right right) {
     public Signed sign(Signer owner) {

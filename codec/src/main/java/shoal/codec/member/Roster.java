@@ -144,9 +144,13 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
         return next(version, charter, members, ended);
     }
 
-    /** Whether a member replaces the other roster by this one. A roster that would undo a removal never does. */
+    /** Whether a member replaces the other roster by this one. A roster that would undo a removal, or forget a member, never does. */
     public boolean supersedes(Roster other) {
-        return version > other.version && removed.containsAll(other.removed);
+        var known = new HashSet<>(removed);
+        members.forEach(member -> known.add(member.serial()));
+        return version > other.version
+                && removed.containsAll(other.removed)
+                && other.members.stream().allMatch(member -> known.contains(member.serial()));
     }
 
     /**

@@ -113,7 +113,8 @@ public record ModelEntry(
 
     /** As a successor swarm has it: pulled, and with as much of its preset as this machine knows. */
     public ModelEntry inherited() {
-        return new ModelEntry(name, stamp + 1, 0, State.PULLED, file, source, preset, false, files, sourcesFreed);
+        return new ModelEntry(
+                name, stamp + 1, revision, State.PULLED, file, source, preset, false, files, sourcesFreed);
     }
 
     public ModelEntry withoutSources() {

@@ -74,6 +74,14 @@ public record ModelList(List<ModelEntry> entries) {
         return Math.max(nowMillis, find(name).map(entry -> entry.stamp() + 1).orElse(1L));
     }
 
+    /** The list as another swarm takes it over: its removals, and the models whose files are known. */
+    public ModelList inherited() {
+        return new ModelList(entries.stream()
+                .filter(entry -> !entry.isListed() || entry.files() != null)
+                .map(entry -> entry.isListed() ? entry.inherited() : entry)
+                .toList());
+    }
+
     /** What the members of a private swarm are told. */
     public ModelList withoutTexts() {
         return new ModelList(entries.stream().map(ModelEntry::withoutTexts).toList());

@@ -12,16 +12,28 @@ import shoal.codec.member.Member;
  *
  * @param hash the SHA-256 of the key, or of the link's ticket
  * @param linkUntil in seconds since the epoch; 0 for a key
+ * @param addedAt in seconds since the epoch; 0 if Shoal 0.4 has made it
+ * @param addedOn the name of the machine that has made the secret; empty likewise
  */
-public record Device(long id, long person, String name, Hash256 hash, long linkUntil) {
+public record Device(long id, long person, String name, Hash256 hash, long linkUntil, long addedAt, String addedOn) {
     static final Comparator<Device> PRECEDENCE = Comparator.comparing(Device::isKey)
             .thenComparing(Device::hash)
             .thenComparingLong(Device::person)
             .thenComparingLong(Device::linkUntil)
-            .thenComparing(Device::name);
+            .thenComparing(Device::name)
+            .thenComparingLong(Device::addedAt)
+            .thenComparing(Device::addedOn);
 
     public Device {
         Member.requireName(name);
+        if (!addedOn.isEmpty()) {
+            Member.requireName(addedOn);
+        }
+    }
+
+    /** One of unknown origin. */
+    public Device(long id, long person, String name, Hash256 hash, long linkUntil) {
+        this(id, person, name, hash, linkUntil, 0, "");
     }
 
     public boolean isKey() {
@@ -39,5 +51,20 @@ public record Device(long id, long person, String name, Hash256 hash, long linkU
                 in.readText("name", Member.MAX_NAME_BYTES),
                 in.readHash("hash"),
                 in.readVarint("end of the link", 0, Varint.MAX));
+    }
+
+    void writeLaterFields(ByteWriter out) {
+        out.putVarint(addedAt).putText(addedOn);
+    }
+
+    Device readLaterFields(ByteCursor in) {
+        return new Device(
+                id,
+                person,
+                name,
+                hash,
+                linkUntil,
+                in.readVarint("time of a device", 0, Varint.MAX),
+                in.readText("machine", Member.MAX_NAME_BYTES));
     }
 }

@@ -54,12 +54,27 @@ public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<L
 
     public People join(People other) {
         var allPersons = new HashMap<>(persons);
-        other.persons.forEach((id, person) -> allPersons.merge(id, person, BinaryOperator.maxBy(Person.PRECEDENCE)));
+        other.persons.forEach((id, person) -> allPersons.merge(id, person, Person::join));
         var allDevices = new HashMap<>(devices);
         other.devices.forEach((id, device) -> allDevices.merge(id, device, BinaryOperator.maxBy(Device.PRECEDENCE)));
         var allRemoved = new HashSet<>(removed);
         allRemoved.addAll(other.removed);
         return new People(allPersons, allDevices, allRemoved);
+    }
+
+    /** Takes the other's removals of these people and devices, and the rights that it has taken from them. It adds nothing. */
+    public People restrictedBy(People other) {
+        return pairedWith(other, Person::restrictedBy)
+                .without(other.removed.stream()
+                        .filter(id -> persons.containsKey(id) || devices.containsKey(id))
+                        .toList());
+    }
+
+    /** Changes each person that the other has too. */
+    People pairedWith(People other, BinaryOperator<Person> change) {
+        var changed = new HashMap<>(persons);
+        changed.replaceAll((id, own) -> other.persons.get(id) instanceof Person same ? change.apply(own, same) : own);
+        return new People(changed, devices, removed);
     }
 
     boolean covers(People other) {
@@ -145,15 +160,18 @@ public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<L
         devices.values().forEach(device -> device.write(out));
         out.putVarint(removed.size());
         removed.stream().sorted().forEach(out::putLong);
+        // Shoal 0.4 reads no further.
+        persons.values().forEach(person -> person.writeLaterFields(out));
+        devices.values().forEach(device -> device.writeLaterFields(out));
     }
 
     static People read(ByteCursor in) {
-        var persons = new HashMap<Long, Person>();
+        var persons = new TreeMap<Long, Person>();
         for (int left = in.readCount("people", MOST_READ, Long.BYTES); left > 0; left--) {
             Person person = Person.read(in);
             persons.put(person.id(), person);
         }
-        var devices = new HashMap<Long, Device>();
+        var devices = new TreeMap<Long, Device>();
         for (int left = in.readCount("devices", MOST_READ, Long.BYTES); left > 0; left--) {
             Device device = Device.read(in);
             devices.put(device.id(), device);
@@ -161,6 +179,10 @@ public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<L
         var removed = new HashSet<Long>();
         for (int left = in.readCount("removed", MOST_READ, Long.BYTES); left > 0; left--) {
             removed.add(in.readLong("removed"));
+        }
+        if (in.remaining() > 0) {
+            persons.replaceAll((_, person) -> person.readLaterFields(in));
+            devices.replaceAll((_, device) -> device.readLaterFields(in));
         }
         return new People(persons, devices, removed);
     }

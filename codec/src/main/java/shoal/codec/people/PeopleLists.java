@@ -2,6 +2,7 @@ package shoal.codec.people;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -18,7 +19,7 @@ import shoal.codec.member.Signer;
  */
 public final class PeopleLists {
     /** One key signs lists that do not cover each other only after a backup was restored, and unites them when it hears of it. */
-    private static final int MAX_OF_ONE_AUTHOR = 2;
+    private static final int MAX_OF_ONE_AUTHOR = 8;
 
     private record Entry(Signed signed, NodeId author, People people) {}
 
@@ -41,8 +42,12 @@ public final class PeopleLists {
         return people;
     }
 
+    /** In an order that does not depend on their arrival. */
     public List<Signed> signed() {
-        return entries.stream().map(Entry::signed).toList();
+        return entries.stream()
+                .map(Entry::signed)
+                .sorted(Comparator.comparing(Signed::signature))
+                .toList();
     }
 
     /**
@@ -74,7 +79,9 @@ public final class PeopleLists {
 
     /** Adds these people, and signs all. Returns this very object if that key has signed as much already. */
     public PeopleLists signing(People more, Signer key) {
-        People all = people.join(more);
+        People all = entries.stream()
+                .map(Entry::people)
+                .reduce(people.join(more), (joined, source) -> joined.pairedWith(source, Person::above));
         NodeId author = NodeId.ofPublicKey(key.publicKey());
         if (all.equals(People.NONE)
                 || entries.stream().anyMatch(own -> own.author.equals(author) && own.people.equals(all))) {

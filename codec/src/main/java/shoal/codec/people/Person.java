@@ -13,23 +13,78 @@ import shoal.codec.serving.Users;
 /**
  * @param dailyTokens 0 for no limit
  * @param revision counts the changes of the rights
+ * @param manageRevision the revision that has last changed that right, and {@code limitRevision} the limit
  */
-public record Person(long id, String name, boolean mayManage, long dailyTokens, long revision) {
-    /** Of two changes that were made apart, the stricter one wins. */
-    static final Comparator<Person> PRECEDENCE = Comparator.comparingLong(Person::revision)
-            .thenComparing(person -> !person.mayManage)
-            .thenComparing(person -> person.dailyTokens == 0 ? Long.MIN_VALUE : -person.dailyTokens)
-            .thenComparing(Person::name);
+public record Person(
+        long id,
+        String name,
+        boolean mayManage,
+        long dailyTokens,
+        long revision,
+        long manageRevision,
+        long limitRevision) {
+    /** Of two changes to one right that were made apart, the stricter one wins. */
+    private static final Comparator<Person> BY_MANAGING =
+            Comparator.comparingLong(Person::manageRevision).thenComparing(person -> !person.mayManage);
+
+    private static final Comparator<Person> BY_LIMIT =
+            Comparator.comparingLong(Person::limitRevision).thenComparingLong(person -> -person.mostTokens());
 
     public Person {
         Member.requireName(name);
         Bounds.requireRange("daily tokens", dailyTokens, 0, Varint.MAX);
     }
 
+    /** One whose rights were all set by its last revision. */
+    public Person(long id, String name, boolean mayManage, long dailyTokens, long revision) {
+        this(id, name, mayManage, dailyTokens, revision, revision, revision);
+    }
+
     public Person withRights(boolean manages, long tokens) {
         return manages == mayManage && tokens == dailyTokens
                 ? this
-                : new Person(id, name, manages, tokens, revision + 1);
+                : new Person(
+                        id,
+                        name,
+                        manages,
+                        tokens,
+                        revision + 1,
+                        manages == mayManage ? manageRevision : revision + 1,
+                        tokens == dailyTokens ? limitRevision : revision + 1);
+    }
+
+    private long mostTokens() {
+        return dailyTokens == 0 ? Long.MAX_VALUE : dailyTokens;
+    }
+
+    /** Each right merges by itself. */
+    Person join(Person other) {
+        return join(other, true, true);
+    }
+
+    /** The same, for only those rights of which the other has less. */
+    Person restrictedBy(Person other) {
+        return join(other, !other.mayManage, other.mostTokens() <= mostTokens());
+    }
+
+    private Person join(Person other, boolean takesManaging, boolean takesLimit) {
+        Person managing = takesManaging && BY_MANAGING.compare(other, this) > 0 ? other : this;
+        Person limited = takesLimit && BY_LIMIT.compare(other, this) > 0 ? other : this;
+        return new Person(
+                id,
+                other.name.compareTo(name) > 0 ? other.name : name,
+                managing.mayManage,
+                limited.dailyTokens,
+                Math.max(revision, other.revision),
+                managing.manageRevision,
+                limited.limitRevision);
+    }
+
+    /** Shoal 0.4 picks one whole record by its revision, so merged rights need a higher one than each of their sources. */
+    Person above(Person source) {
+        return revision > source.revision || mayManage == source.mayManage && dailyTokens == source.dailyTokens
+                ? this
+                : new Person(id, name, mayManage, dailyTokens, source.revision + 1, manageRevision, limitRevision);
     }
 
     /** What queues and caches know this person by. */
@@ -61,5 +116,20 @@ public record Person(long id, String name, boolean mayManage, long dailyTokens, 
                 in.readVarint("may manage", 0, 1) == 1,
                 in.readVarint("daily tokens", 0, Varint.MAX),
                 in.readVarint("revision", 0, Varint.MAX - 1));
+    }
+
+    void writeLaterFields(ByteWriter out) {
+        out.putVarint(manageRevision).putVarint(limitRevision);
+    }
+
+    Person readLaterFields(ByteCursor in) {
+        return new Person(
+                id,
+                name,
+                mayManage,
+                dailyTokens,
+                revision,
+                in.readVarint("revision of a right", 0, revision),
+                in.readVarint("revision of the limit", 0, revision));
     }
 }

@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
@@ -25,7 +26,7 @@ public final class Usage {
     private record Row(long machine, long person, long day) {}
 
     private final Map<Row, Long> tokens = new HashMap<>();
-    private final Map<Long, Long> seen = new HashMap<>();
+    private final Map<Long, Long> seen = new TreeMap<>();
 
     public void count(NodeId machine, long person, long day, long more) {
         tokens.merge(new Row(shortId(machine), person, day), more, Long::sum);
@@ -68,10 +69,13 @@ public final class Usage {
         return people.persons().containsKey(row.person) && row.day > today - WEEK && row.day <= today + 1;
     }
 
+    /** Equal counts give equal bytes. */
     public byte[] toBytes() {
         var out = new ByteWriter().putVarint(Math.min(MAX_ROWS, tokens.size()));
         tokens.entrySet().stream()
-                .sorted(Comparator.comparingLong(row -> -row.getKey().day))
+                .sorted(Map.Entry.comparingByKey(Comparator.comparingLong((Row row) -> -row.day)
+                        .thenComparingLong(Row::machine)
+                        .thenComparingLong(Row::person)))
                 .limit(MAX_ROWS)
                 .forEach(row -> out.putLong(row.getKey().machine)
                         .putLong(row.getKey().person)

@@ -58,7 +58,9 @@ public enum Feature {
     /** The sender serves the swarm's people, and exchanges their lists on {@link StreamKind#MEMBERS}. */
     PEOPLE(null),
     /** The sender takes the order {@code entrance}: where members serve the page, and their certificates. */
-    ENTRANCE(null);
+    ENTRANCE(null),
+    /** The sender takes {@link Frame.Records}, in the place of a message for each kind of record. */
+    RECORDS(null);
 
     private final @Nullable StreamKind stream;
 

@@ -1300,6 +1300,15 @@ public sealed interface Frame {
         }
     }
 
+    /** A step in the exchange of a swarm's records, which is answered in kind. Only a peer with {@link Feature#RECORDS} gets it. */
+    record Records(ByteBuffer message) implements Frame {
+        public static final int MAX_BYTES = 16 << 20;
+
+        public Records {
+            requireRange("bytes of records", message.remaining(), 1, MAX_BYTES);
+        }
+    }
+
     /** A question or an answer by which a pull brings layers to their machines, as {@code codec.models.Delivery} writes it. */
     record Delivery(ByteBuffer message) implements Frame {
         public static final int MAX_BYTES = 1 << 18;

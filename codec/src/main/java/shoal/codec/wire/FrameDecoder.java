@@ -484,6 +484,7 @@ public final class FrameDecoder {
             case WAKE_OFFER -> readWakeOffer(c);
             case WAKE_NEIGHBOUR -> new Frame.WakeNeighbour(readWakeOffer(c));
             case WAKE_DONE -> new Frame.WakeDone(readFlag(c, "succeeded"));
+            case RECORDS -> new Frame.Records(c.readSlice("message", c.remaining()));
             case DELIVERY -> new Frame.Delivery(c.readSlice("message", c.remaining()));
             case WORK -> Frame.Work.ofBits(c.readUnsignedByte("work"));
             case GROUP -> new Frame.Group(c.readSlice("message", c.remaining()));

@@ -62,6 +62,7 @@ public final class FrameEncoder {
             case Frame.Audit audit -> audit.message();
             case Frame.Residency residency -> residency.report();
             case Frame.Group group -> group.message();
+            case Frame.Records records -> records.message();
             case Frame.Delivery delivery -> delivery.message();
             default -> null;
         };
@@ -354,7 +355,7 @@ public final class FrameEncoder {
             case Frame.WakeOffer f -> putWakeOffer(w, f);
             case Frame.WakeNeighbour f -> putWakeOffer(w, f.sleeper());
             case Frame.WakeDone f -> w.putByte(f.succeeded() ? 1 : 0);
-            case Frame.Prefix _, Frame.Prefill _, Frame.Group _, Frame.Delivery _ -> {}
+            case Frame.Prefix _, Frame.Prefill _, Frame.Group _, Frame.Delivery _, Frame.Records _ -> {}
             case Frame.Work f -> w.putByte(f.bits());
             case Frame.WakingNodes f -> w.putText(f.reason());
             case Frame.DialBack f -> putEndpoint(w, f.address());

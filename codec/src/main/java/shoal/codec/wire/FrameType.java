@@ -116,6 +116,7 @@ public enum FrameType {
     RESIDENCY(0xa9, Frame.Residency.class, StreamKind.MEMBERS, Frame.Residency.MAX_BYTES),
     MODELS(0xa8, Frame.Models.class, StreamKind.MODELS, 2 * Frame.Models.MAX_BYTES + 48),
     DELIVERY(0xaa, Frame.Delivery.class, StreamKind.MODELS, Frame.Delivery.MAX_BYTES),
+    RECORDS(0xac, Frame.Records.class, StreamKind.MEMBERS, Frame.Records.MAX_BYTES),
 
     WORK(0xab, Frame.Work.class, StreamKind.WORK, 1),
     AUDIT(0xd8, Frame.Audit.class, StreamKind.AUDIT, Frame.Audit.MAX_BYTES),

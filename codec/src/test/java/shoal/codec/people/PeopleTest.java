@@ -66,8 +66,23 @@ final class PeopleTest {
     void ofRightsThatWereSetApartTheStricterWin() {
         People loose = HOME.with(ANN.withRights(true, 0));
         People strict = HOME.with(ANN.withRights(false, 500));
-        assertEquals(strict, loose.join(strict));
+        assertEquals(strict, HOME.with(ANN.withRights(false, 900)).join(strict));
         assertEquals(loose, loose.join(HOME));
+    }
+
+    @Test
+    void aRightThatWasTakenAwayStaysSoWhateverElseChanges() {
+        Person manager = ANN.withRights(true, 0);
+        PeopleLists atDesk = new PeopleLists(7).signing(HOME.with(manager.withRights(false, 0)), desk);
+        PeopleLists atLaptop =
+                new PeopleLists(7).signing(HOME.with(manager.withRights(true, 9).withRights(true, 8)), laptop);
+        Person both = atDesk.merge(atLaptop.signed(), List.of(desk.id(), laptop.id()), _ -> false)
+                .signing(People.NONE, desk)
+                .people()
+                .persons()
+                .get(ANN.id());
+        assertEquals(List.of(false, 8L), List.of(both.mayManage(), both.dailyTokens()));
+        assertEquals(4, both.revision(), "Shoal 0.4 must prefer it to the laptop's record");
     }
 
     @Test

@@ -235,6 +235,7 @@ class FrameTest {
                 new Frame.Prefill(buffer(9)),
                 new Frame.Group(buffer(9)),
                 new Frame.Delivery(buffer(9)),
+                new Frame.Records(buffer(9)),
                 new Frame.Work(Set.of(Urgency.NOW, Urgency.COPY)),
                 new Frame.WakingNodes("the swarm wakes"),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),

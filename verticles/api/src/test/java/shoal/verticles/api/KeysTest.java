@@ -28,7 +28,7 @@ import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.PeopleKeys;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 
 /** Who gets through the real HTTP server. A proxy's header stands for another machine. */
 @Timeout(60)
@@ -44,7 +44,8 @@ final class KeysTest {
 
     @BeforeEach
     void start(@TempDir Path store) throws IOException {
-        book = SwarmBook.found(store, new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk")
+        book = new SwarmStore(store)
+                .found(new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk")
                 .people();
         people = new PeopleKeys(book);
         server = new ScriptedCoordinator(book, null);

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.member.Charter;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.PeopleKeys;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -34,8 +34,8 @@ final class PeopleApartTest {
 
     @BeforeAll
     static void start(@TempDir Path store) throws IOException {
-        PeopleBook book = SwarmBook.found(
-                        store, new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk")
+        PeopleBook book = new SwarmStore(store)
+                .found(new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk")
                 .people();
         var people = new PeopleKeys(book);
         var rights = new PeopleKeys.Rights(false, 0L);

@@ -175,6 +175,7 @@ public final class Relaunch {
             "people",
             "remove",
             "leave",
+            "forget",
             "completion",
             "--help",
             "-h",

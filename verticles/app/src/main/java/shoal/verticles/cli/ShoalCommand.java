@@ -46,6 +46,7 @@ import shoal.verticles.cli.swarm.AdminCommand;
 import shoal.verticles.cli.swarm.ConfigCommand;
 import shoal.verticles.cli.swarm.DoctorCommand;
 import shoal.verticles.cli.swarm.DownCommand;
+import shoal.verticles.cli.swarm.ForgetCommand;
 import shoal.verticles.cli.swarm.GatekeeperCommand;
 import shoal.verticles.cli.swarm.InviteCommand;
 import shoal.verticles.cli.swarm.JoinCommand;
@@ -114,6 +115,7 @@ final class ShoalCommand implements Runnable {
                             entry("admin", AdminCommand.class),
                             entry("people", PeopleCommand.class),
                             entry("leave", LeaveCommand.class),
+                            entry("forget", ForgetCommand.class),
                             entry("plan", PlanCommand.class),
                             entry("doctor", DoctorCommand.class),
                             entry("verify", VerifyCommand.class),

@@ -314,7 +314,8 @@ public final class Machine implements AutoCloseable {
         return tracer;
     }
 
-    @Nullable ComputePart compute() {
+    @Nullable
+    ComputePart compute() {
         return compute;
     }
 
@@ -436,15 +437,11 @@ public final class Machine implements AutoCloseable {
         processBus = null;
         if (started != null) {
             long until = System.nanoTime() + DRAIN.toNanos();
-            try {
-                // This thread waits for each, because the first ends the event loop that would start the second.
-                if (now != null) {
-                    await(now.peers().close().otherwiseEmpty(), until - System.nanoTime());
-                }
-                await(started.close(), until - System.nanoTime());
-            } catch (RuntimeException late) {
-                LOG.debug("did not leave in order: {}", late.toString());
+            // This thread waits for each, because the first ends the event loop that would start the second.
+            if (now != null) {
+                awaitEnd(now.peers().close(), until);
             }
+            awaitEnd(started.close(), until);
         }
         if (compute instanceof ComputePart part) {
             compute = null;
@@ -461,6 +458,14 @@ public final class Machine implements AutoCloseable {
             } catch (IOException unclosed) {
                 LOG.warn("the store was not closed: {}", unclosed.getMessage());
             }
+        }
+    }
+
+    private static void awaitEnd(Future<?> closing, long untilNanos) {
+        try {
+            await(closing, untilNanos - System.nanoTime());
+        } catch (RuntimeException late) {
+            LOG.debug("did not leave in order: {}", late.toString());
         }
     }
 

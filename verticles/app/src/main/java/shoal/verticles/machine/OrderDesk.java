@@ -186,6 +186,7 @@ final class OrderDesk extends VerticleBase {
         departure.begin();
         return node.bus()
                 .ask(Addresses.LEAVE, new Local.Leave())
+                .transform(_ -> handOverRecords())
                 .transform(_ -> tellLeaving())
                 .map(true)
                 .otherwise(false)
@@ -196,6 +197,15 @@ final class OrderDesk extends VerticleBase {
                                     return null;
                                 })
                                 .onComplete(_ -> departure.answered())));
+    }
+
+    /** This machine may be the only one that has heard of a change. */
+    private Future<?> handOverRecords() {
+        return Future.join(book.roster().members().stream()
+                        .filter(member -> !member.id().equals(book.machine()))
+                        .map(member -> node.bus().ask(Addresses.EXCHANGE_RECORDS, member.id()))
+                        .toList())
+                .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     private Future<?> tellLeaving() {

@@ -61,16 +61,17 @@ public record PeopleDesk(CommandBus bus, PeopleBook book) {
     private static Reply.Usage usage(PeopleBook book, Person person, List<Device> devices) {
         return new Reply.Usage(
                 rights(person),
-                book.tokensToday(person),
-                book.tokensOfWeek(person),
-                orNull(devices.stream().mapToLong(book::lastSeen).max().orElse(0)),
+                book.usage().tokensToday(person),
+                book.usage().tokensOfWeek(person),
+                orNull(devices.stream().mapToLong(book.usage()::lastSeen).max().orElse(0)),
                 devices.stream()
                         .filter(link -> link.linkUntil() > book.nowSeconds())
                         .count(),
                 devices.stream()
                         .filter(Device::isKey)
                         .sorted(Comparator.comparing(Device::name))
-                        .map(key -> new Reply.Device(key.name(), orNull(book.lastSeen(key))))
+                        .map(key ->
+                                new Reply.Device(key.name(), orNull(book.usage().lastSeen(key))))
                         .toList());
     }
 

@@ -6,6 +6,7 @@ import io.vertx.core.VertxOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
@@ -18,6 +19,7 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Peers;
@@ -31,7 +33,7 @@ public final class Redemption {
     private Redemption() {}
 
     /**
-     * Blocks until the owner has answered, and keeps the membership in the store.
+     * Blocks until the owner has answered, and keeps the membership and the swarm's records in the store.
      *
      * @param standsBy whether this machine offers to take over from the owner's
      * @throws IOException with cause and remedy if the owner cannot be reached, or refuses
@@ -64,20 +66,24 @@ public final class Redemption {
                         null,
                         environment.localSecret()),
                 environment.sockets()));
+        PeerConnection owner;
+        SwarmBook book;
         try {
             awaitRelays(endpoint, code.relays());
-            PeerConnection owner = connect(endpoint, code, settings);
-            return SwarmBook.admitted(settings.store(), owner.id(), (Frame.Admitted)
+            owner = connect(endpoint, code, settings);
+            book = new SwarmStore(settings.store()).admitted(owner.id(), (Frame.Admitted)
                     Blocking.await(owner.ask(StreamKind.MEMBERS, wish, ASK_TIMEOUT)));
         } catch (PeerRefusedException refused) {
             throw new IOException(Orders.withoutSender(refused), refused);
         } finally {
             Blocking.close(endpoint, vertx);
         }
+        Hearing.of(environment, book, Map.of(owner.id(), owner.way().isDirect() ? List.of(owner.remote()) : List.of()));
+        return book;
     }
 
     /** One relay is enough, and the owner may be reached without any. */
-    private static void awaitRelays(Peers peers, List<Endpoint> relays) {
+    static void awaitRelays(Peers peers, List<Endpoint> relays) {
         if (!relays.isEmpty()) {
             peers.useRelays(relays);
             Blocking.await(

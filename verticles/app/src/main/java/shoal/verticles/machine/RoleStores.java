@@ -8,6 +8,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 
 /**
  * Migrates the store of a machine that had a key and a store for each role, as at 4afac4a9. The node's store stays as the machine's. Every
@@ -21,11 +22,12 @@ public final class RoleStores {
 
     private RoleStores() {}
 
-    /** Call it while nothing runs in the store. */
+    /** Also moves the swarm's records into their folder. Call it while nothing runs in the store. */
     public static void migrate(Path store) throws IOException {
         if (!Files.isDirectory(store)) {
             return;
         }
+        new SwarmStore(store).migrate();
         List<Path> roles;
         try (Stream<Path> all = Files.list(store)) {
             roles = all.filter(each -> String.valueOf(each.getFileName()).matches("rendezvous|coordinator\\d+"))
@@ -36,7 +38,7 @@ public final class RoleStores {
         if (roles.isEmpty() || SwarmBook.open(store).isEmpty()) {
             return;
         }
-        SwarmBook.takeOwnersKey(store);
+        new SwarmStore(store).takeOwnersKey();
         for (Path role : roles) {
             boolean isWhole = true;
             for (String folder : role.endsWith("rendezvous") ? OF_RENDEZVOUS : OF_COORDINATOR) {

@@ -39,6 +39,7 @@ import shoal.verticles.lab.Namespaces;
 import shoal.verticles.lab.Run;
 import shoal.verticles.lab.UdpPath;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.Crowd;
@@ -180,7 +181,7 @@ final class OpenPortsIT {
             QuicEndpoint guest = open("bob", key, "", null);
             PeerConnection owner = guest.connectAsGuest(door).await();
             var wish = new Frame.Redeem(code.ticket(), "bob", 0, false, List.of());
-            var book = SwarmBook.admitted(store, owner.id(), (Frame.Admitted)
+            var book = new SwarmStore(store).admitted(owner.id(), (Frame.Admitted)
                     owner.ask(StreamKind.MEMBERS, wish, BOUND).await());
             guest.close().await();
             QuicEndpoint member = open("bob", key, "", book.admission());

@@ -42,7 +42,6 @@ import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.models.ModelEntry;
-import shoal.codec.models.ModelList;
 import shoal.verticles.TinyModels;
 import shoal.verticles.config.Home;
 import shoal.verticles.hub.LocalHub;
@@ -50,7 +49,7 @@ import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.SmallCheckpoint;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.membership.ModelBook;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
@@ -109,9 +108,10 @@ final class PullStoryTest {
         assertEquals(model.length, disk(phone, "Tales", "laptop").path("bytes").asLong());
         assertTellsAStory(phone, "tales");
         phone.crash();
-        ModelBook.write(
-                directory.resolve("phone/.shoal/join"),
-                new ModelList(List.of(ModelEntry.tombstone("Tales", 1L << 50, ModelEntry.State.REMOVED))));
+        SwarmBook.open(directory.resolve("phone/.shoal/join"))
+                .orElseThrow()
+                .models()
+                .put(ModelEntry.tombstone("Tales", 1L << 50, ModelEntry.State.REMOVED));
         var edited = on("phone").join().awaitStart();
         assertEquals(List.of("Tales"), names(laptop), "the receiver checks the right too");
         assertEquals(List.of(), names(edited));
@@ -252,7 +252,12 @@ final class PullStoryTest {
                 hub.downloads().stream().filter(each -> each.range().isEmpty()).count());
         expect(200, "success", desk, "create", "{'model':'teller','from':'@','system':'Whisper.'}");
         expect(403, "private swarm", laptop, "copy", "{'source':'teller','destination':'other'}");
-        assertFalse(Files.readString(directory.resolve("laptop/.shoal/join/models/list"), StandardCharsets.ISO_8859_1)
+        assertFalse(Files.readString(
+                        SwarmBook.open(directory.resolve("laptop/.shoal/join"))
+                                .orElseThrow()
+                                .folder()
+                                .resolve("models"),
+                        StandardCharsets.ISO_8859_1)
                 .contains("Whisper"));
         expect(200, "", laptop, "delete", "{'model':'teller'}");
         expect(200, "", laptop, "delete", "{'model':'@'}");

@@ -33,6 +33,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.machine.RoleStores;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -138,7 +139,7 @@ class EarlierStoresTest {
         SampleStore.write(root, REPOSITORY.resolve("config/node.json"));
         SampleContacts.write(root);
         var charter = new Charter("home", "shoal", false, List.of(), List.of(), List.of("m.gguf"), 1);
-        var owner = new Administrator(SwarmBook.found(root, charter, "kitchen"));
+        var owner = new Administrator(new SwarmStore(root).found(charter, "kitchen"));
         owner.invite(Right.COMPUTE, Duration.ofDays(1), 1, true);
         owner.configure("coordinator.queue", "8");
         String ending = "-" + formats() + ".zip";

@@ -102,6 +102,9 @@ public final class Addresses {
     /** The piece fetcher listens: where the swarm's models lie on this machine's hub, by pieces root. */
     public static final Topic<Map<Hash256, URI>> WEB_SEEDS = new Topic<>("local.web-seeds");
 
+    /** A machine answers true once its records are in step with those of this member. */
+    public static final Ask<NodeId, Boolean> EXCHANGE_RECORDS = new Ask<>("local.exchange-records");
+
     /** A machine answers true when it is done. */
     public static final Ask<ModelOrder, Boolean> CHANGE_MODELS = new Ask<>("local.change-models");
 

@@ -3,6 +3,7 @@ package shoal.verticles.disk;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,6 +33,7 @@ public final class AtomicFile {
 
     public static void write(Path target, ByteBuffer bytes, Option... options) throws IOException {
         requireReplaceable(target);
+        WriteFaults.check(target);
         List<Option> chosen = List.of(options);
         Path temporary = target.resolveSibling(target.getFileName() + "."
                 + HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt()) + ".tmp");
@@ -47,9 +49,28 @@ public final class AtomicFile {
                 throw unwritable(target, failure);
             }
             BusyFiles.replace(temporary, target);
+            if (chosen.contains(Option.DURABLE)) {
+                syncName(target);
+            }
         } catch (IOException failure) {
             Files.deleteIfExists(temporary);
             throw failure;
+        }
+    }
+
+    /** Replaces the target by a file of the same disk, and waits until that is on the disk. */
+    public static void move(Path source, Path target) throws IOException {
+        WriteFaults.check(target);
+        BusyFiles.replace(source, target);
+        syncName(target);
+    }
+
+    /** A power cut can undo a rename until its folder is synced. */
+    private static void syncName(Path file) {
+        try (FileChannel folder = FileChannel.open(file.toAbsolutePath().resolveSibling("."))) {
+            folder.force(true);
+        } catch (IOException unsupported) {
+            // Windows and some network disks cannot open a folder.
         }
     }
 

@@ -63,12 +63,6 @@ public final class SwarmCertificates {
                 : new KeyPair(server.certificate().getPublicKey(), server.key());
     }
 
-    /** For a machine that leaves its swarm. */
-    public static void forget(Path store) throws IOException {
-        Files.deleteIfExists(store.resolve("authority.pem"));
-        Files.deleteIfExists(store.resolve("https.pem"));
-    }
-
     private @Nullable KeyedChain read(Path file) {
         try {
             String pem = Files.exists(file) ? TextFile.read(file) : null;

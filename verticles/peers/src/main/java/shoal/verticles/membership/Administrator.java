@@ -64,8 +64,8 @@ public final class Administrator {
         long now = book.clock().instant().getEpochSecond();
         var invitation =
                 new Invitation(Hash256.sha256(ticket), right, now, now + valid.toSeconds(), uses, mayCoordinate);
-        synchronized (book) {
-            book.decide(book.administration(), book.ledger().issue(invitation, book.key()));
+        synchronized (book.rosters) {
+            book.rosters.decide(book.administration(), ledger().issue(invitation, book.key()));
         }
         Charter charter = book.roster().charter();
         // Each address makes the code eight characters longer. These are the router's, if it opened a port, and the
@@ -79,28 +79,27 @@ public final class Administrator {
 
     /** The invitations that have been given out. */
     public Ledger ledger() {
-        return book.ledger();
+        return book.rosters.ledger();
     }
 
     /** @param tickets the hashes of the invitations' secrets */
     public void withdraw(Set<Hash256> tickets) throws IOException {
-        synchronized (book) {
-            book.decide(
+        synchronized (book.rosters) {
+            book.rosters.decide(
                     book.administration(),
-                    book.ledger()
-                            .withdraw(
+                    ledger().withdraw(
                                     entry -> tickets.contains(entry.invitation().ticket())));
         }
     }
 
     /** For the owner alone, since the charter is mostly about its machine. */
     public void amend(UnaryOperator<Charter> change) throws IOException {
-        synchronized (book) {
+        synchronized (book.rosters) {
             Roster before = book.administration().signedRoster();
             Roster next = before.with(change.apply(before.charter()));
             // A roster of an earlier version lets only one member take over.
             if (!next.charter().equals(before.charter()) || !next.members().equals(before.members())) {
-                book.decide(signed(next), book.ledger());
+                book.rosters.decide(signed(next), ledger());
             }
         }
     }
@@ -115,20 +114,19 @@ public final class Administrator {
 
     /** @throws NotAdmittedException with cause and remedy */
     Frame.Admitted admit(Frame.Redeem wish, PeerConnection applicant) throws IOException {
-        synchronized (book) {
+        synchronized (book.rosters) {
             boolean byActs = book.administration().hasActs();
             Hash256 ticket = Hash256.sha256(wish.ticket().duplicate());
-            book.ledger().entries().stream()
+            ledger().entries().stream()
                     .filter(entry -> entry.invitation().ticket().equals(ticket))
                     .forEach(entry -> Invitation.open(entry.signed(), book.machine()));
-            Ledger.Redeemed redeemed = book.ledger()
-                    .redeem(
+            Ledger.Redeemed redeemed = ledger().redeem(
                             wish,
                             applicant.id(),
                             !applicant.has(Feature.TAKEOVER),
                             book.roster(),
                             book.clock().instant().getEpochSecond(),
-                            RANDOM.nextLong());
+                            ledger().serialFor(ticket, applicant.id()));
             if (!redeemed.roster().equals(book.roster())) {
                 if (byActs && !applicant.has(Feature.ADMINISTRATORS)) {
                     throw new NotAdmittedException(
@@ -137,7 +135,7 @@ public final class Administrator {
                 if (book.administration().isAdministrator(applicant.id())) {
                     throw new NotAdmittedException("this machine is an administrator of the swarm.");
                 }
-                book.decide(
+                book.rosters.decide(
                         byActs
                                 ? act(new Act.Admit(
                                         redeemed.roster().member(applicant.id()).orElseThrow()))
@@ -156,22 +154,22 @@ public final class Administrator {
      * @throws IllegalArgumentException if that means no member, several, or this machine
      */
     public Member remove(String typed) throws IOException {
-        synchronized (book) {
+        synchronized (book.rosters) {
             Member member = named(typed);
             if (book.administration().hasActs() && member.id().equals(book.machine())) {
                 throw new IllegalArgumentException("that is this machine. Remove it on another administrator.");
             }
-            book.decide(without(member), book.ledger().withdrawUsedBy(member.id()));
+            book.rosters.decide(without(member), ledger().withdrawUsedBy(member.id()));
             return member;
         }
     }
 
     /** Ends the membership of a machine that goes by its own will; its invitation stays good for others. */
     void letGo(NodeId machine) throws IOException {
-        synchronized (book) {
+        synchronized (book.rosters) {
             Optional<Member> member = book.roster().member(machine);
             if (member.isPresent()) {
-                book.decide(without(member.get()), book.ledger());
+                book.rosters.decide(without(member.get()), ledger());
             }
         }
     }
@@ -184,7 +182,7 @@ public final class Administrator {
 
     /** @throws IllegalArgumentException with cause and remedy */
     public Member appoint(String typed) throws IOException {
-        synchronized (book) {
+        synchronized (book.rosters) {
             Member member = named(typed);
             if (book.administration().isAdministrator(member.id())) {
                 return member;
@@ -199,14 +197,14 @@ public final class Administrator {
                                 + book.toUpgrade().stream().map(Member::name).collect(Collectors.joining(", "))
                                 + ", or remove what is gone for good.");
             }
-            book.decide(act(book.administration().appointment(member)), book.ledger());
+            book.rosters.decide(act(book.administration().appointment(member)), ledger());
             return member;
         }
     }
 
     /** Ends a member's office. @throws IllegalArgumentException with cause and remedy */
     public Member dismiss(String typed) throws IOException {
-        synchronized (book) {
+        synchronized (book.rosters) {
             Member member = named(typed);
             if (!book.administration().isAdministrator(member.id())) {
                 throw new IllegalArgumentException(member.name() + " is no administrator. shoal members lists them.");
@@ -220,15 +218,15 @@ public final class Administrator {
                 throw new IllegalArgumentException(
                         member.name() + " is the last administrator. Add another first: shoal admin add MEMBER");
             }
-            book.decide(act(book.administration().removal(member, true)), book.ledger());
+            book.rosters.decide(act(book.administration().removal(member, true)), ledger());
             return member;
         }
     }
 
     /** Sets one of the swarm's keys by an act. @param json as in {@link Charter#settings} */
     public void configure(String key, String json) throws IOException {
-        synchronized (book) {
-            book.decide(act(new Act.Configure(key, json)), book.ledger());
+        synchronized (book.rosters) {
+            book.rosters.decide(act(new Act.Configure(key, json)), ledger());
         }
     }
 

@@ -12,7 +12,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Feature;
-import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.peer.PeerConnection;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
@@ -27,11 +26,15 @@ public final class MemberVersions {
     private static final String THIRD = "0.3";
     private static final int MAX_CHARACTERS = 20;
 
-    private final Path file;
+    private final SwarmFolder folder;
     private final Map<String, String> byMachine = new ConcurrentHashMap<>();
 
-    MemberVersions(Path store) {
-        file = store.resolve("versions.json");
+    MemberVersions(SwarmFolder folder) {
+        this.folder = folder;
+        folder.find(SwarmFolder.VERSIONS).forEach(this::read);
+    }
+
+    private void read(Path file) {
         try {
             JsonMapper.shared()
                     .readTree(Files.readAllBytes(file))
@@ -58,7 +61,7 @@ public final class MemberVersions {
                 : member.has(Feature.TAKEOVER) ? THIRD : SECOND;
         if (!version.equals(byMachine.put(member.id().toHex(), version))) {
             try {
-                AtomicFile.write(file, JsonMapper.shared().writeValueAsString(new TreeMap<>(byMachine)));
+                folder.write(SwarmFolder.VERSIONS, JsonMapper.shared().writeValueAsBytes(new TreeMap<>(byMachine)));
             } catch (IOException full) {
                 LOG.debug("the members' versions were not saved: {}", full.getMessage());
             }

@@ -6,6 +6,7 @@ import io.vertx.core.eventbus.ReplyException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -44,7 +45,7 @@ import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Peers;
 
 /**
- * Keeps a machine's connections in step with the roster. Members exchange rosters when they connect and after each change, so a removal
+ * Keeps a machine's connections in step with the roster. Members exchange their records when they connect and after each change, so a removal
  * spreads without the owner; each member also calls on the administrators and the first successors at intervals. One event loop.
  */
 public final class MembershipVerticle extends VerticleBase {
@@ -56,8 +57,11 @@ public final class MembershipVerticle extends VerticleBase {
     private static final int CALLED_SUCCESSORS = 3;
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
-    /** A removed member has so long to hear the news before its connections are closed. */
+    /** A removed member has so long to hear the news before its connections are closed. Else it hears as a guest. */
     private static final Duration FAREWELL = Duration.ofMillis(500);
+
+    /** The answers that end within this time make one piece of news. */
+    private static final Duration USAGE_PAUSE = Duration.ofSeconds(2);
 
     private final Peers peers;
     private final CommandBus bus;
@@ -68,11 +72,13 @@ public final class MembershipVerticle extends VerticleBase {
     private List<NodeId> members = List.of();
     private List<Endpoint> toldAddresses = List.of();
     private Right right = Right.GUEST;
-    private Runnable stopListening = () -> {};
+    private final List<Runnable> subscriptions = new ArrayList<>();
+    private boolean isUsageDue;
+    private RecordExchange exchange;
+    private OlderPeers older;
+    private PersonLinks links;
 
-    @SuppressWarnings("NullAway.Init")
-    private PeopleExchange people;
-
+    @SuppressWarnings("NullAway.Init") // they need the verticle's context
     public MembershipVerticle(Peers peers, CommandBus bus, SwarmBook book) {
         this.peers = peers;
         this.bus = bus;
@@ -81,29 +87,41 @@ public final class MembershipVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        people = new PeopleExchange(context, peers, book);
-        bus.answerLocally(Addresses.REDEEM_LINK, people::redeem);
+        exchange = new RecordExchange(context, book);
+        older = new OlderPeers(context, book);
+        links = new PersonLinks(peers, book, older);
+        bus.answerLocally(Addresses.REDEEM_LINK, links::redeem);
+        bus.answerLocally(
+                Addresses.EXCHANGE_RECORDS,
+                id -> peers.connect(id).compose(exchange::with).map(true));
         peers.onStream(StreamKind.MEMBERS, stream -> stream.onFrame(frame -> answer(stream, frame)));
         peers.onPeer(peer -> {
             if (peer.welcome() != null) {
-                exchange(peer);
+                exchange.with(peer);
             }
             noteVersion(peer);
         });
         peers.connected().onSuccess(all -> all.forEach(this::noteVersion));
         members = memberIds();
         right = book.right();
-        stopListening = book.onChange(() -> context.runOnContext(_ -> changed()));
+        subscriptions.add(book.onChange(() -> context.runOnContext(_ -> changed())));
+        book.records()
+                .values()
+                .forEach(replica ->
+                        subscriptions.add(replica.onChange(() -> context.runOnContext(_ -> exchangeWithAll()))));
+        book.usage().onCount(() -> context.runOnContext(_ -> counted()));
         introduce();
         call();
         var calls = new Pulse(vertx, CALL_INTERVAL.toMillis(), REST.toMillis(), () -> {
             boolean missesOne = !unanswered.isEmpty();
             call();
+            vertx.executeBlocking(
+                    Executors.callable(() -> book.records().values().forEach(Replica::save)), false);
             return missesOne;
         });
         peers.onPeerLost(_ -> calls.wake());
         callOnMembers();
-        return Future.succeededFuture();
+        return vertx.executeBlocking(Executors.callable(book::inherit), false);
     }
 
     private void noteVersion(PeerConnection peer) {
@@ -126,8 +144,9 @@ public final class MembershipVerticle extends VerticleBase {
 
     @Override
     public Future<?> stop() {
-        stopListening.run();
-        return people.stop();
+        subscriptions.forEach(Runnable::run);
+        book.usage().onCount(() -> {});
+        return isUsageDue ? flushUsage() : Future.succeededFuture();
     }
 
     private void introduce() {
@@ -155,8 +174,7 @@ public final class MembershipVerticle extends VerticleBase {
         introduce();
         followRight();
         callOnMembers();
-        peers.connected()
-                .compose(all -> Future.join(all.stream().map(this::exchange).toList()))
+        exchangeWithAll()
                 .timeout(FAREWELL.toMillis(), TimeUnit.MILLISECONDS)
                 .transform(_ -> peers.readmit())
                 .onComplete(_ -> bus.tell(Addresses.MEMBERS_REMOVED, removed));
@@ -194,7 +212,7 @@ public final class MembershipVerticle extends VerticleBase {
             unanswered.add(id);
             peers.connect(id)
                     .onSuccess(_ -> unanswered.remove(id))
-                    .compose(this::exchange, _ -> callAsGuest(id))
+                    .compose(exchange::with, _ -> callAsGuest(id))
                     .onComplete(_ -> calling.remove(id));
         }
     }
@@ -209,7 +227,7 @@ public final class MembershipVerticle extends VerticleBase {
                 ? book.roster().charter().addresses()
                 : book.roster().member(id).map(Member::addresses).orElse(List.of());
         return peers.connectAsGuest(id.hash().toBytes(), addresses)
-                .compose(peer -> exchange(peer, book.credentials())
+                .compose(peer -> older.exchangeRosters(peer, book.credentials())
                         .transform(_ -> id.equals(book.owner())
                                         && !book.administration().hasActs()
                                 ? askWhetherRemoved(peer)
@@ -229,21 +247,21 @@ public final class MembershipVerticle extends VerticleBase {
                         : Future.succeededFuture());
     }
 
-    private Future<Void> exchange(PeerConnection peer) {
-        return peer.has(Feature.MEMBERS)
-                ? exchange(peer, book.news()).onSuccess(_ -> people.exchange(peer))
-                : Future.succeededFuture();
+    private Future<?> exchangeWithAll() {
+        return peers.connected()
+                .compose(all -> Future.join(all.stream().map(exchange::with).toList()));
     }
 
-    private Future<Void> exchange(PeerConnection peer, Frame.RosterNews own) {
-        return peer.ask(StreamKind.MEMBERS, own, ASK_TIMEOUT)
-                .compose(answer -> vertx.<Void>executeBlocking(
-                        () -> {
-                            book.consider((Frame.RosterNews) answer, peer.id(), peer.right());
-                            return null;
-                        },
-                        false))
-                .onFailure(failure -> LOG.debug("no roster from {}: {}", peer, failure.getMessage()));
+    private void counted() {
+        if (!isUsageDue) {
+            isUsageDue = true;
+            vertx.setTimer(USAGE_PAUSE.toMillis(), _ -> flushUsage());
+        }
+    }
+
+    private Future<?> flushUsage() {
+        isUsageDue = false;
+        return vertx.executeBlocking(Executors.callable(book.usage()::flush), false);
     }
 
     private void answer(FrameStream stream, Frame question) {
@@ -275,9 +293,16 @@ public final class MembershipVerticle extends VerticleBase {
             case null -> throw notTaken(frame);
             case MemberOrder.Standing _ -> Future.succeededFuture(new Reply.Done());
             case MemberOrder.Capacity order -> bus.ask(Addresses.CAPACITY, order);
-            case MemberOrder.Entrance order ->
-                bus.ask(Addresses.ENTRANCE_ORDER, new Local.EntranceOrder(peer.id(), order));
-            case MemberOrder.People order -> vertx.executeBlocking(() -> people.answer(peer, order), false);
+            case MemberOrder.Entrance order -> {
+                older.hear(peer, order);
+                yield bus.ask(Addresses.ENTRANCE_ORDER, new Local.EntranceOrder(peer.id(), order));
+            }
+            case MemberOrder.People order ->
+                vertx.executeBlocking(
+                        () -> order.ticket() instanceof String ticket
+                                ? links.answer(peer, order, ticket)
+                                : older.answer(peer, order),
+                        false);
             case MemberOrder.Leave _ -> vertx.executeBlocking(() -> letGo(peer, frame), false);
         };
     }
@@ -296,9 +321,13 @@ public final class MembershipVerticle extends VerticleBase {
             when book.isAdministrator() -> {
                 return new Administrator(book).admit(wish, peer);
             }
+            case Frame.Records _
+            when peer.right() != Right.GUEST -> {
+                return exchange.answer(Party.of(peer), RecordNews.of(question)).toFrame();
+            }
             case Frame.RosterNews news
             when peer.right() != Right.GUEST -> {
-                book.consider(news, peer.id(), peer.right());
+                book.consider(news, Party.of(peer));
                 return book.news();
             }
 

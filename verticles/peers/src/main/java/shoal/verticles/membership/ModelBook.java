@@ -1,14 +1,13 @@
 package shoal.verticles.membership;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -25,24 +24,15 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
-import shoal.verticles.disk.AtomicFile;
 
-/** The swarm's models as this machine knows them. Reading never blocks, and any thread may. */
-public final class ModelBook {
+/** The swarm's models as this machine knows them. Its listeners also hear of each new roster, which says which models stay loaded. */
+public final class ModelBook extends Replica<ModelList> {
     private static final Logger LOG = LoggerFactory.getLogger(ModelBook.class);
 
-    private final SwarmBook book;
-    private final Path store;
     private final Instant opened = Instant.now();
-    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
-    private volatile ModelList list;
-    private boolean isSaved = true;
-
-    ModelBook(SwarmBook book, Path store) throws IOException {
-        this.book = book;
-        this.store = store;
-        list = read(store);
+    ModelBook(SwarmBook book) throws IOException {
+        super(book, read(book.folder.find(SwarmFolder.MODELS)));
     }
 
     /**
@@ -50,6 +40,7 @@ public final class ModelBook {
      * the list has it.
      */
     public List<SwarmModel> all() {
+        ModelList list = list();
         Charter charter = book.roster().charter();
         var presets = new HashMap<String, ModelPreset>();
         charter.models().stream()
@@ -84,7 +75,7 @@ public final class ModelBook {
 
     /** The weights of those that generate text. */
     public List<Frame.FileEntry> generators() {
-        return list.listed().stream()
+        return list().listed().stream()
                 .filter(entry -> entry.state() == ModelEntry.State.PULLED || entry.state() == ModelEntry.State.NAMED)
                 .flatMap(entry -> Stream.ofNullable(entry.files()))
                 .filter(files -> files.facts().capabilities().contains("completion"))
@@ -111,16 +102,6 @@ public final class ModelBook {
                 facts.capabilities());
     }
 
-    /** The listener is called on any thread. Returns what ends that. */
-    public Runnable onChange(Runnable listener) {
-        listeners.add(listener);
-        Runnable ofRoster = book.onChange(listener);
-        return () -> {
-            listeners.remove(listener);
-            ofRoster.run();
-        };
-    }
-
     /** Whether this machine hands whole models out while others are off: as the standby, or as a member that was invited for files. */
     public boolean isMirroredHere() {
         return book.right() == Right.FILES
@@ -131,31 +112,42 @@ public final class ModelBook {
     }
 
     public ModelList list() {
-        return list;
+        return value();
     }
 
     /** As {@link ModelList#stampFor}, by the swarm's clock. */
     public long stampFor(String name) {
-        return list.stampFor(name, book.stampMillis());
+        return list().stampFor(name, book.stampMillis());
     }
 
-    /** Makes a change of this machine. It blocks. */
+    /** Makes a change of this machine. A removal or a revision takes effect on a full disk too, since it may free room. It blocks. */
     public void put(ModelEntry entry) throws IOException {
-        // The other half is for what machines change while they are apart.
-        if (entry.isListed() && list.toBytes().length > ModelList.MAX_BYTES / 2) {
-            throw new IOException("the swarm's list of models is full. Remove some: shoal rm MODEL");
-        }
-        merge(new ModelList(List.of(entry)));
-    }
-
-    /** It blocks. */
-    public synchronized void merge(ModelList other) {
-        ModelList merged = list.merge(other.plausibleAt(book.clock().millis()));
-        if (merged.equals(list) || book.right() == Right.GUEST) {
+        byte[] change = new ModelList(List.of(entry)).toBytes();
+        if (!entry.isListed() || entry.revision() > 0) {
+            hear(change, book.self());
             return;
         }
+        // The other half is for what machines change while they are apart.
+        if (list().toBytes().length > ModelList.MAX_BYTES / 2) {
+            throw new IOException("the swarm's list of models is full. Remove some: shoal rm MODEL");
+        }
+        decide(change);
+    }
+
+    /** Merges the changed list into the present one. It blocks. */
+    public void change(UnaryOperator<ModelList> change) throws IOException {
+        decide(change.apply(list()).toBytes());
+    }
+
+    @Override
+    ModelList merge(ModelList held, byte[] offer, Party from) {
+        if (!from.right().includes(ModelList.TO_CHANGE)) {
+            return held;
+        }
+        ModelList merged =
+                held.merge(ModelList.parse(offer).plausibleAt(book.clock().millis()));
         Bounds.requireRange("bytes of the list of models", merged.toBytes().length, 0, ModelList.MAX_BYTES);
-        for (ModelEntry entry : list.listed()) {
+        for (ModelEntry entry : held.listed()) {
             merged.find(entry.name())
                     .filter(later -> !later.file().equals(entry.file()))
                     .ifPresent(later -> LOG.info(
@@ -164,34 +156,28 @@ public final class ModelBook {
                             later.isListed() ? "replaced" : "removed",
                             Instant.ofEpochMilli(later.stamp())));
         }
-        try {
-            write(store, merged);
-            isSaved = true;
-        } catch (IOException full) {
-            // A removal must take effect on a full disk above all.
-            isSaved = false;
-            LOG.warn("the swarm's new list of models holds, but was not saved: {}", full.getMessage());
-        }
-        list = merged;
-        listeners.forEach(Runnable::run);
+        return merged;
     }
 
-    /** Writes the list if a full disk has kept its last change from being saved. It blocks. */
-    public synchronized void save() throws IOException {
-        if (!isSaved && book.right() != Right.GUEST) {
-            write(store, list);
-            isSaved = true;
-        }
+    @Override
+    byte[] offer(Party to) {
+        return (book.roster().charter().isPrivate() && !to.id().equals(book.owner()) ? list().withoutTexts() : list())
+                .toBytes();
     }
 
-    /** Has the list, and the machine's notes on its models. */
+    @Override
+    void write(ModelList next) throws IOException {
+        book.folder.write(SwarmFolder.MODELS, next.toBytes());
+    }
+
+    /** Has the machine's notes on its models. */
     public Path folder() {
-        return store.resolve("models");
+        return book.store().resolve("models");
     }
 
     /** Has the links to the files that {@code up} has named. */
     public Path namedLinks() {
-        return namedLinks(store);
+        return namedLinks(book.store());
     }
 
     public static Path namedLinks(Path store) {
@@ -200,32 +186,25 @@ public final class ModelBook {
 
     /** Has the links to the files that were pulled on this machine. */
     public Path pulledLinks() {
-        return pulledLinks(store);
+        return pulledLinks(book.store());
     }
 
     public static Path pulledLinks(Path store) {
         return store.resolve("models").resolve("links");
     }
 
-    static Path file(Path store) {
-        return store.resolve("models").resolve("list");
-    }
-
-    /** The list of a store, which need not belong to a swarm yet. */
-    public static ModelList read(Path store) throws IOException {
-        try {
-            return Files.exists(file(store)) ? ModelList.parse(Files.readAllBytes(file(store))) : ModelList.EMPTY;
-        } catch (MalformedException damaged) {
-            throw new IOException(
-                    file(store) + " is damaged. Delete it: other members tell it again, or pull the models again.",
-                    damaged);
+    /** The union of the lists in those of the files that exist. */
+    public static ModelList read(List<Path> files) throws IOException {
+        ModelList all = ModelList.EMPTY;
+        for (Path file : files) {
+            try {
+                all = Files.exists(file) ? all.merge(ModelList.parse(Files.readAllBytes(file))) : all;
+            } catch (MalformedException damaged) {
+                throw new IOException(
+                        file + " is damaged. Delete it: other members tell it again, or pull the models again.",
+                        damaged);
+            }
         }
-    }
-
-    /** A book that is open does not see this. */
-    public static void write(Path store, ModelList list) throws IOException {
-        Files.createDirectories(store.resolve("models"));
-        AtomicFile.write(
-                file(store), ByteBuffer.wrap(list.toBytes()), AtomicFile.Option.DURABLE, AtomicFile.Option.OWNER_ONLY);
+        return all;
     }
 }

@@ -2,87 +2,82 @@ package shoal.verticles.membership;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.LocalDate;
-import java.time.ZoneId;
+import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
-import shoal.codec.base.NodeId;
 import shoal.codec.member.Signed;
-import shoal.codec.people.Device;
 import shoal.codec.people.People;
 import shoal.codec.people.PeopleLists;
-import shoal.codec.people.Person;
-import shoal.codec.people.Usage;
 import shoal.codec.wire.Right;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.disk.AtomicFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The swarm's people as this machine knows them. Reading and counting never block, and any thread may do them. */
-public final class PeopleBook {
+/** The swarm's people as this machine knows them. */
+public final class PeopleBook extends Replica<PeopleLists> {
     private static final Logger LOG = LoggerFactory.getLogger(PeopleBook.class);
     private static final int FORMAT = 1;
-    private static final String FILE = "people.json";
-    private static final String USAGE_FILE = "people-usage";
+    private static final int MAX_LISTS = 2048;
 
-    private final SwarmBook book;
-    private final Path file;
-    private final Path usageFile;
-    private final Usage usage = new Usage();
-    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
-    private volatile PeopleLists lists;
+    /** An empty list in the store itself says that the machine has had people, in whichever swarm. A tunnel may still lead to it. */
+    private final Path mark;
+
     private volatile boolean hasHadPeople;
-    private volatile Runnable usageListener = () -> {};
+    private volatile People valid;
 
-    PeopleBook(SwarmBook book, Path store) throws IOException {
-        this.book = book;
-        file = store.resolve(FILE);
-        usageFile = store.resolve(USAGE_FILE);
-        lists = new PeopleLists(book.administration().signedRoster().owner().serial());
-        hasHadPeople = Files.exists(file);
-        try {
-            if (hasHadPeople) {
+    PeopleBook(SwarmBook book) throws IOException {
+        super(book, read(book));
+        mark = book.store().resolve(SwarmFolder.PEOPLE);
+        valid = restricted(value().people());
+        hasHadPeople = Files.exists(mark) || !valid.equals(People.NONE);
+        onChange(() -> {
+            valid = restricted(value().people());
+            hasHadPeople |= !valid.equals(People.NONE);
+        });
+    }
+
+    private static PeopleLists read(SwarmBook book) throws IOException {
+        var lists = new PeopleLists(book.administration().signedRoster().owner().serial());
+        for (Path file : book.folder.find(SwarmFolder.PEOPLE)) {
+            try {
                 JsonNode json = JsonMapper.shared().readTree(TextFile.read(file));
                 if (json.path("format").asInt(0) > FORMAT) {
                     throw new IOException(file + " was written by a newer Shoal. Update Shoal on this machine.");
                 }
-                lists = lists.merge(listsIn(json), book.administrators(), book.administration()::wasAdministrator);
+                lists = lists.merge(
+                        json.path("lists").valueStream().map(SwarmFile::signed).toList(),
+                        book.administrators(),
+                        book.administration()::wasAdministrator);
+            } catch (JacksonException | IllegalArgumentException | MalformedException damaged) {
+                LOG.warn(
+                        "{} is damaged, so no person's key holds until another member tells them. Else add the people again",
+                        file);
             }
-        } catch (JacksonException | IllegalArgumentException | MalformedException damaged) {
-            LOG.warn(
-                    "{} is damaged, so no person's key holds until another member tells them. Else add the people again",
-                    file);
         }
-        try {
-            hearUsage(Files.readAllBytes(usageFile), null);
-        } catch (IOException | MalformedException none) {
-            LOG.debug("nobody's usage is known yet: {}", none.toString());
-        }
+        return lists;
     }
 
-    /** For a machine that leaves its swarm or begins another. It goes on asking for keys, since a tunnel may still lead to it. */
-    static void forget(Path store) throws IOException {
-        Files.deleteIfExists(store.resolve(USAGE_FILE));
-        if (Files.exists(store.resolve(FILE))) {
-            write(store.resolve(FILE), new PeopleLists(0));
+    /** The founder of a successor may not have heard all that the old administrators took away. */
+    private People restricted(People people) {
+        People left = people;
+        for (SwarmBook former = book.predecessor; former != null; former = former.predecessor) {
+            left = left.restrictedBy(former.people().value().people());
         }
+        return left;
     }
 
     public People all() {
-        return book.right() == Right.GUEST ? People.NONE : lists.people();
+        return book.right() == Right.GUEST ? People.NONE : valid;
     }
 
     /** Whether the local network is served. */
@@ -95,153 +90,79 @@ public final class PeopleBook {
         return hasHadPeople;
     }
 
-    /** The listener is called on any thread. Returns what ends that. */
-    public Runnable onChange(Runnable listener) {
-        listeners.add(listener);
-        return () -> listeners.remove(listener);
-    }
-
-    /** Signs a change of this machine. It blocks. @throws IllegalStateException with the remedy, unless it is an administrator */
-    public synchronized void change(UnaryOperator<People> change) throws IOException {
-        Administrator.require(book);
-        PeopleLists next = lists.signing(change.apply(all().withoutExpiredLinks(nowSeconds())), book.key());
-        write(next);
-        hold(next);
-    }
-
-    /** Follows a change of the administrators. It blocks. */
-    void reconsider() {
-        hear(List.of(), book.machine());
-    }
-
-    /** Takes up another machine's {@link #toJson}. It blocks. */
-    synchronized void hear(List<String> told, NodeId teller) {
-        if (book.right() == Right.GUEST) {
-            return;
-        }
-        PeopleLists next = lists.merge(
-                told.stream().map(SwarmFile::signed).toList(),
-                book.administrators(),
-                author -> !author.equals(teller) && book.administration().wasAdministrator(author));
-        if (book.isAdministrator() && !next.people().equals(People.NONE)) {
-            next = next.signing(People.NONE, book.key());
-        }
-        try {
-            write(next);
-        } catch (IOException full) {
-            // A removal must take effect here too. After a restart, other members tell it again.
-            LOG.warn("the swarm's new list of people holds, but was not saved: {}", full.getMessage());
-        }
-        hold(next);
-    }
-
-    private void write(PeopleLists next) throws IOException {
-        if (!next.equals(lists)) {
-            write(file, next);
-        }
-    }
-
-    private static void write(Path file, PeopleLists lists) throws IOException {
-        AtomicFile.write(
-                file,
-                toJson(lists).put("format", FORMAT).toPrettyString() + "\n",
-                AtomicFile.Option.DURABLE,
-                AtomicFile.Option.OWNER_ONLY);
-    }
-
-    private void hold(PeopleLists next) {
-        if (!next.equals(lists)) {
-            hasHadPeople = true;
-            lists = next;
-            listeners.forEach(Runnable::run);
-        }
-    }
-
-    List<String> signedLists() {
-        return lists.signed().stream().map(SwarmFile::text).toList();
-    }
-
-    private static ObjectNode toJson(PeopleLists lists) {
-        ObjectNode json = JsonMapper.shared().createObjectNode();
-        ArrayNode all = json.putArray("lists");
-        lists.signed().forEach(list -> all.add(SwarmFile.text(list)));
-        return json;
-    }
-
-    private static List<Signed> listsIn(JsonNode json) {
-        return json.path("lists").valueStream().map(SwarmFile::signed).toList();
+    public UsageBook usage() {
+        return book.usage();
     }
 
     public long nowSeconds() {
         return book.clock().instant().getEpochSecond();
     }
 
-    private long today() {
-        return LocalDate.ofInstant(book.clock().instant(), ZoneId.systemDefault())
-                .toEpochDay();
-    }
-
-    public void count(long person, long tokens) {
-        changeUsage(() -> {
-            usage.count(book.machine(), person, today(), tokens);
-            return true;
-        });
-    }
-
-    public void see(Device device) {
-        changeUsage(() -> usage.see(device.id(), nowSeconds()));
-    }
-
-    /** @param only as in {@link Usage#merge} */
-    void hearUsage(byte[] told, @Nullable NodeId only) {
-        changeUsage(() -> usage.merge(told, only, lists.people(), today(), nowSeconds()));
-    }
-
-    private void changeUsage(BooleanSupplier change) {
-        if (readUsage(_ -> change.getAsBoolean())) {
-            usageListener.run();
+    /** Signs a change of this machine. It blocks. @throws IllegalStateException with the remedy, unless it is an administrator */
+    public synchronized void change(UnaryOperator<People> change) throws IOException {
+        Administrator.require(book);
+        PeopleLists next = value().signing(change.apply(all().withoutExpiredLinks(nowSeconds())), book.key());
+        if (!next.equals(value())) {
+            decide(offerOf(next.signed()));
         }
     }
 
-    /** It has a lock of its own, since the book's is held while the disk is written. */
-    private <T> T readUsage(Function<Usage, T> reader) {
-        synchronized (usage) {
-            return reader.apply(usage);
+    /** Follows a change of the administrators. It blocks. */
+    void reconsider() {
+        hear(new byte[0], book.self());
+    }
+
+    /** An administrator signs all that it knows, so that the people outlast the machine that has added them. */
+    @Override
+    PeopleLists merge(PeopleLists held, byte[] offer, Party from) {
+        if (book.right() == Right.GUEST) {
+            return held;
+        }
+        PeopleLists next = held.merge(
+                Offers.split(offer, MAX_LISTS).stream().map(Signed::parse).toList(),
+                book.administrators(),
+                author -> !author.equals(from.id()) && book.administration().wasAdministrator(author));
+        return book.isAdministrator() ? next.signing(restricted(next.people()), book.key()) : next;
+    }
+
+    @Override
+    byte @Nullable [] offer(Party to) {
+        return isSharedWith(to) ? offerOf(value().signed()) : null;
+    }
+
+    /** Only machines with a page know of people. */
+    boolean isSharedWith(Party other) {
+        return other.right().includes(Right.ASK) && book.right().includes(Right.ASK);
+    }
+
+    static byte[] offerOf(List<Signed> lists) {
+        return Offers.join(lists.stream().map(Signed::toBytes));
+    }
+
+    @Override
+    void write(PeopleLists next) throws IOException {
+        if (Files.notExists(mark)) {
+            writeMark();
+        }
+        book.folder.write(SwarmFolder.PEOPLE, json(next.signed()));
+    }
+
+    /** Takes the lists of an earlier version out of the mark. */
+    void migrate() throws IOException {
+        if (!Arrays.equals(Files.readAllBytes(mark), json(List.of()))) {
+            write(value());
+            writeMark();
         }
     }
 
-    void onUsage(Runnable listener) {
-        usageListener = listener;
+    private void writeMark() throws IOException {
+        AtomicFile.write(
+                mark, ByteBuffer.wrap(json(List.of())), AtomicFile.Option.DURABLE, AtomicFile.Option.OWNER_ONLY);
     }
 
-    public long tokensToday(Person person) {
-        return readUsage(all -> all.tokensOn(person.id(), today()));
-    }
-
-    public long tokensOfWeek(Person person) {
-        return readUsage(all -> all.tokensOfWeek(person.id(), today()));
-    }
-
-    /** As {@link Usage#lastSeen}. */
-    public long lastSeen(Device device) {
-        return readUsage(all -> all.lastSeen(device.id()));
-    }
-
-    byte[] usageBytes() {
-        return readUsage(all -> {
-            all.prune(lists.people(), today());
-            return all.toBytes();
-        });
-    }
-
-    /** It blocks. */
-    synchronized void saveUsage() {
-        try {
-            if (hasHadPeople && book.right() != Right.GUEST) {
-                AtomicFile.write(usageFile, ByteBuffer.wrap(usageBytes()), AtomicFile.Option.OWNER_ONLY);
-            }
-        } catch (IOException full) {
-            LOG.debug("the people's usage was not saved: {}", full.getMessage());
-        }
+    private static byte[] json(List<Signed> lists) {
+        ObjectNode json = JsonMapper.shared().createObjectNode();
+        lists.stream().map(SwarmFile::text).forEach(json.putArray("lists")::add);
+        return (json.put("format", FORMAT).toPrettyString() + "\n").getBytes(StandardCharsets.UTF_8);
     }
 }

@@ -50,7 +50,14 @@ public record PeopleKeys(PeopleBook book) {
                     .orElseGet(() -> new Person(RANDOM.nextLong(), Member.nameOf(name), false, 0, 0)));
             String label = freeName(people, person.id(), device, isKey ? "key" : "link");
             return people.with(person)
-                    .with(new Device(RANDOM.nextLong(), person.id(), label, Secrets.hash(secret), linkUntil));
+                    .with(new Device(
+                            RANDOM.nextLong(),
+                            person.id(),
+                            label,
+                            Secrets.hash(secret),
+                            linkUntil,
+                            book.nowSeconds(),
+                            book.book.name()));
         });
         return new Given(named(book.all(), name).getFirst(), secret);
     }
@@ -63,7 +70,8 @@ public record PeopleKeys(PeopleBook book) {
             String label = link.name().matches("link( \\d+)?")
                     ? freeName(people, link.person(), device, "device")
                     : link.name();
-            return people.with(new Device(link.id(), link.person(), label, Secrets.hash(key), 0));
+            return people.with(new Device(
+                    link.id(), link.person(), label, Secrets.hash(key), 0, book.nowSeconds(), book.book.name()));
         });
         People now = book.all();
         return new Given(

@@ -3,26 +3,26 @@ package shoal.verticles.membership;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.security.SecureRandom;
 import java.time.InstantSource;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Administration;
-import shoal.codec.member.Charter;
-import shoal.codec.member.Ledger;
 import shoal.codec.member.Member;
 import shoal.codec.member.Membership;
 import shoal.codec.member.Roster;
 import shoal.codec.member.Signed;
 import shoal.codec.member.SwarmRecords;
+import shoal.codec.models.ModelList;
 import shoal.codec.residency.Inventory;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
@@ -30,18 +30,23 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
 
 /**
- * A machine's membership and the newest roster that it knows, shared by its verticles. Reading never blocks; what changes
- * it writes to the disk first.
+ * A machine's membership and its copy of that swarm's records, shared by its verticles. Reading never blocks. {@link SwarmStore} changes
+ * the swarm.
  */
 public final class SwarmBook {
     private static final Logger LOG = LoggerFactory.getLogger(SwarmBook.class);
 
-    private final Path store;
+    /** So many successions back, a follower can still hand in what it has heard. */
+    private static final int PREDECESSORS = 3;
+
+    final SwarmFolder folder;
+    final RosterBook rosters;
+    final @Nullable SwarmBook predecessor;
+    private final SwarmFile opened;
     private final Identity machine;
     private final Membership membership;
 
@@ -52,28 +57,42 @@ public final class SwarmBook {
     private final ModelBook models;
     private final PeopleBook people;
     private final MemberVersions versions;
-    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
-
-    private volatile SwarmFile file;
-    private volatile Administration administration;
+    private final UsageBook usage;
+    private final CardBook cards;
     private volatile boolean ended;
 
-    private SwarmBook(Path store, SwarmFile file) throws IOException {
-        this.store = store;
-        this.file = file;
+    SwarmBook(SwarmFolder folder, SwarmFile file) throws IOException {
+        this(folder, file, PREDECESSORS);
+    }
+
+    private SwarmBook(SwarmFolder folder, SwarmFile file, int predecessors) throws IOException {
+        Path store = folder.store();
+        this.folder = folder;
+        opened = file;
         clock = new SwarmClock(store);
-        versions = new MemberVersions(store);
-        administration = Administration.of(file.owner(), file.records());
+        versions = new MemberVersions(folder);
         admitter = file.membership().signer();
-        membership = Membership.open(file.membership(), administration.hasActs() ? admitter : file.owner());
+        membership = Membership.open(file.membership(), file.administration().hasActs() ? admitter : file.owner());
         Identity key = machineKey(store);
         boolean isMoving = !key.nodeId().equals(membership.machine()) && Files.exists(rendezvousKey(store));
         machine = isMoving ? Identity.loadOrCreate(rendezvousKey(store)) : key;
         if (!membership.machine().equals(machine.nodeId())) {
             throw new MalformedException("it belongs to another key than node/identity.pem beside it");
         }
-        models = new ModelBook(this, store);
-        people = new PeopleBook(this, store);
+        predecessor = file.predecessor().isEmpty() || predecessors == 0
+                ? null
+                : openAside(store, file.predecessor(), predecessors - 1).orElse(null);
+        rosters = new RosterBook(this, folder.roster(), file);
+        models = new ModelBook(this);
+        people = new PeopleBook(this);
+        usage = new UsageBook(this);
+        cards = new CardBook(this);
+        rosters.onChange(people::reconsider);
+        rosters.onChange(models::tellListeners);
+        if (predecessor != null) {
+            predecessor.people.onChange(this::inherit);
+            predecessor.models.onChange(this::inherit);
+        }
     }
 
     /** The store of the machine's key and files. It has the name that it had when each role had one. */
@@ -86,32 +105,8 @@ public final class SwarmBook {
         return Identity.loadOrCreate(files(store).resolve("identity.pem"));
     }
 
-    private static Path rendezvousKey(Path store) {
+    static Path rendezvousKey(Path store) {
         return store.resolve("rendezvous").resolve("identity.pem");
-    }
-
-    /**
-     * Gives an owner's machine of an earlier version the key of its rendezvous, which members and invitations know. The store opens
-     * after each of the two steps, so a crash between them loses nothing.
-     */
-    public static void takeOwnersKey(Path store) throws IOException {
-        SwarmBook book = open(store).filter(SwarmBook::isOwner).orElse(null);
-        if (book == null || machineKey(store).nodeId().equals(book.owner())) {
-            return;
-        }
-        Identity key = Files.exists(rendezvousKey(store)) ? Identity.loadOrCreate(rendezvousKey(store)) : null;
-        if (key == null || !key.nodeId().equals(book.owner())) {
-            throw new IOException(rendezvousKey(store) + " is not the key of the swarm's owner. Restore it, or delete "
-                    + SwarmFile.in(store) + " and start the swarm anew.");
-        }
-        var own = new Membership(book.membership.serial(), book.owner(), Right.COORDINATE);
-        new SwarmFile(
-                        book.owner(),
-                        own.sign(key),
-                        new SwarmRecords(book.roster().withOwnerAt(book.owner()).sign(key), List.of()),
-                        book.ledger())
-                .write(store);
-        Files.move(rendezvousKey(store), files(store).resolve("identity.pem"), StandardCopyOption.ATOMIC_MOVE);
     }
 
     /** Empty if the store belongs to no swarm. */
@@ -120,7 +115,10 @@ public final class SwarmBook {
             return Optional.empty();
         }
         try {
-            return Optional.of(new SwarmBook(store, SwarmFile.read(store)));
+            SwarmFile file = SwarmFile.read(SwarmFile.in(store));
+            return Optional.of(new SwarmBook(new SwarmFolder(store, file.id(), true), file));
+        } catch (NoSuchFileException justLeft) {
+            return Optional.empty();
         } catch (MalformedException damaged) {
             throw new IOException(
                     SwarmFile.in(store) + " cannot be used: " + damaged.getMessage()
@@ -129,56 +127,76 @@ public final class SwarmBook {
         }
     }
 
-    /** Begins a swarm whose owner is this machine. */
-    public static SwarmBook found(Path store, Charter charter, String machineName) throws IOException {
-        Identity owner = machineKey(store);
-        var own = new Membership(new SecureRandom().nextLong(), owner.nodeId(), Right.COORDINATE);
-        var first = new Member(
-                own.serial(), own.machine(), Member.nameOf(machineName), own.right(), false, false, List.of());
-        return keep(
-                store,
-                new SwarmFile(
-                        owner.nodeId(),
-                        own.sign(owner),
-                        new SwarmRecords(Roster.found(charter, first).sign(owner), List.of()),
-                        Ledger.EMPTY));
-    }
-
-    /** Keeps what an administrator answered to its invitation. @throws MalformedException unless that admits this machine */
-    public static SwarmBook admitted(Path store, NodeId inviter, Frame.Admitted answer) throws IOException {
-        SwarmRecords records = SwarmRecords.parse(answer.roster().signed());
-        Signed membership = Signed.parse(answer.membership());
-        NodeId owner = records.roster().signer();
-        if (Administration.of(owner, records)
-                .rightOf(Membership.open(membership, inviter), inviter)
-                .isEmpty()) {
-            throw new MalformedException("the machine that made the invitation may not admit members");
+    /** A swarm that the machine was in; empty unless its records can be read. */
+    static Optional<SwarmBook> openAside(Path store, String id, int predecessors) {
+        var folder = new SwarmFolder(store, id, false);
+        try {
+            return Optional.of(new SwarmBook(folder, SwarmFile.read(folder.roster()), predecessors));
+        } catch (IOException | MalformedException unusable) {
+            LOG.debug("{} is passed over: {}", folder.path(), unusable.toString());
+            return Optional.empty();
         }
-        Files.deleteIfExists(ModelBook.file(store)); // It may be another swarm's.
-        SwarmBook book = keep(store, new SwarmFile(owner, membership, records, Ledger.EMPTY));
-        book.clock.follow(answer.roster().epochSeconds());
-        return book;
     }
 
-    private static SwarmBook keep(Path store, SwarmFile file) throws IOException {
-        PeopleBook.forget(store); // They may be another swarm's.
-        var book = new SwarmBook(store, file);
-        file.write(store);
-        return book;
+    /** All that is exchanged, by its name on the wire. Each comes after those that decide how far it is believed. */
+    Map<String, Replica<?>> records() {
+        var all = new LinkedHashMap<String, Replica<?>>();
+        all.put("roster", rosters);
+        all.put("people", people);
+        all.put("usage", usage);
+        all.put("models", models);
+        all.put("cards", cards);
+        for (SwarmBook former = predecessor; former != null; former = former.predecessor) {
+            String id = SwarmFile.idOf(former.owner(), former.administration());
+            all.put(id + "/roster", former.rosters);
+            all.put(id + "/people", former.people);
+            all.put(id + "/models", former.models);
+        }
+        return all;
     }
 
-    /** The id of the machine that founded the swarm, which stays the swarm's id when that is removed. If that runs an earlier version, it is that of its rendezvous. */
+    /** Takes over what followers have handed in of the predecessor's records. It blocks. */
+    void inherit() {
+        if (predecessor != null) {
+            people.reconsider();
+            people.tellListeners();
+            if (isOwner()) {
+                models.hear(inheritance().toBytes(), self());
+            }
+        }
+    }
+
+    ModelList inheritance() {
+        return predecessor == null
+                ? ModelList.EMPTY
+                : predecessor.inheritance().merge(predecessor.models.list()).inherited();
+    }
+
+    SwarmFile file() {
+        return opened.with(administration(), rosters.ledger());
+    }
+
+    Party self() {
+        return new Party(machine(), Right.COORDINATE);
+    }
+
+    /** Has all that this machine keeps for this swarm alone. */
+    public Path folder() {
+        return folder.path();
+    }
+
+    /** The id of the machine that founded the swarm, also once that is removed. If that runs an earlier version, it is that of its rendezvous. */
     public NodeId owner() {
-        return file.owner();
+        return opened.owner();
     }
 
     public boolean isOwner() {
         return membership.right() == Right.COORDINATE
-                && file.membership().signer().equals(owner());
+                && opened.membership().signer().equals(owner());
     }
 
     public Path store() {
-        return store;
+        return folder.store();
     }
 
     public NodeId machine() {
@@ -186,22 +204,22 @@ public final class SwarmBook {
     }
 
     public Roster roster() {
-        return administration.roster();
+        return administration().roster();
     }
 
     public Administration administration() {
-        return administration;
+        return rosters.value();
     }
 
     /** The owner is one. */
     public boolean isAdministrator() {
-        return right() != Right.GUEST && (isOwner() || administration.isAdministrator(machine()));
+        return right() != Right.GUEST && (isOwner() || administration().isAdministrator(machine()));
     }
 
     /** The ids by which the administrators are reached, the owner's first. */
     public List<NodeId> administrators() {
-        return administration.hasActs()
-                ? administration.administrators().stream().map(Member::id).toList()
+        return administration().hasActs()
+                ? administration().administrators().stream().map(Member::id).toList()
                 : List.of(owner());
     }
 
@@ -217,8 +235,9 @@ public final class SwarmBook {
     /** The members that keep the swarm from having administrators, until they are upgraded or met again. */
     public List<Member> toUpgrade() {
         return roster().members().stream()
-                .filter(member ->
-                        !administration.hasActs() && !member.id().equals(machine()) && !versions.isCurrent(member.id()))
+                .filter(member -> !administration().hasActs()
+                        && !member.id().equals(machine())
+                        && !versions.isCurrent(member.id()))
                 .toList();
     }
 
@@ -231,7 +250,7 @@ public final class SwarmBook {
     public Right right() {
         return ended
                 ? Right.GUEST
-                : administration.rightOf(membership, admitter).orElse(Right.GUEST);
+                : administration().rightOf(membership, admitter).orElse(Right.GUEST);
     }
 
     public InstantSource clock() {
@@ -245,8 +264,7 @@ public final class SwarmBook {
 
     /** Calls the listener after each change, on the thread that made it, until the returned action is run. */
     public Runnable onChange(Runnable listener) {
-        listeners.add(listener);
-        return () -> listeners.remove(listener);
+        return rosters.onChange(listener);
     }
 
     /** What this machine shows, and how it judges others. */
@@ -256,8 +274,17 @@ public final class SwarmBook {
 
     /** The same for a key that acts for this machine, as a command's does. */
     public Admission admission(NodeId key) {
-        ByteBuffer proof = Membership.proof(file.membership(), machine, key);
-        boolean isMachine = key.equals(machine());
+        return admission(key, key.equals(machine()));
+    }
+
+    /** The same for a command that has the machine's key, and exchanges records alone. */
+    public Admission admissionOfCommand() {
+        return admission(machine(), false);
+    }
+
+    private Admission admission(NodeId key, boolean isMachine) {
+        ByteBuffer proof = Membership.proof(opened.membership(), machine, key);
+
         return new Admission() {
             @Override
             public Role role(Role configured) {
@@ -273,8 +300,9 @@ public final class SwarmBook {
                                 Feature.MACHINE,
                                 Feature.RENDEZVOUS,
                                 Feature.PEOPLE,
-                                Feature.ENTRANCE)
-                        .filter(feature -> isMachine
+                                Feature.ENTRANCE,
+                                Feature.RECORDS)
+                        .filter(feature -> (isMachine || feature == Feature.PEOPLE && key.equals(machine()))
                                 && switch (feature) {
                                     case RESIDENCY, PEOPLE, ENTRANCE -> right().includes(Right.ASK);
                                     case MACHINE -> right().includes(Right.COMPUTE);
@@ -299,10 +327,10 @@ public final class SwarmBook {
     private Right judge(NodeId peer, ByteBuffer shown) {
         try {
             NodeId signer = Signed.parse(shown).signer();
-            Optional<Right> right = administration.rightOf(Membership.verify(shown, signer, peer), signer);
+            Optional<Right> right = administration().rightOf(Membership.verify(shown, signer, peer), signer);
             if (right.isPresent()
                     || signer.equals(owner())
-                    || administration.hasKnown(peer) && roster().member(peer).isEmpty()) {
+                    || administration().hasKnown(peer) && roster().member(peer).isEmpty()) {
                 return right.orElseThrow(() -> new PeerRefusedException(
                         ErrorCode.NOT_ALLOWED,
                         "this machine was removed from the swarm. Ask its owner for a new invitation."));
@@ -315,45 +343,28 @@ public final class SwarmBook {
     }
 
     Frame.RosterNews news() {
-        return news(administration.records());
+        return news(administration().records());
     }
 
     /** What this machine shows where its hello is refused. */
     Frame.RosterNews credentials() {
-        return news(SwarmRecords.withoutRoster(administration.credentials(membership)));
+        return news(SwarmRecords.withoutRoster(administration().credentials(membership)));
     }
 
     private Frame.RosterNews news(SwarmRecords records) {
         return new Frame.RosterNews(records.toBytes(), clock.instant().getEpochSecond());
     }
 
-    /**
-     * Takes up what is new in a peer's records. The owner unites their roster with its own if it has a history that the own one lacks.
-     *
-     * @param from the peer's right; only coordinators tell the time
-     * @throws MalformedException if they are not of this swarm
-     */
-    synchronized void consider(Frame.RosterNews news, NodeId sender, Right from) throws IOException {
-        if (!isOwner() && from == Right.COORDINATE) {
-            clock.follow(news.epochSeconds());
-        }
-        SwarmRecords told = SwarmRecords.parse(news.signed());
-        Roster own = administration.signedRoster();
-        Administration next = administration.hear(told, sender, machine());
-        if (isOwner()
-                && told.differsInRoster(administration.records())
-                && Roster.open(told.roster(), owner()) instanceof Roster other
-                && !own.supersedes(other)) {
-            LOG.warn(
-                    "the owner's key has signed a roster that this machine does not know: the store was restored from a backup, or a copy of it runs elsewhere. The rosters are united; stop any second copy");
-            next = next.withRoster(own.merge(other).sign(key()));
-        }
-        if (!next.equals(administration)) {
-            Ledger ledger = ledger();
-            for (Member member : roster().members()) {
-                ledger = next.roster().member(member.id()).isPresent() ? ledger : ledger.withdrawUsedBy(member.id());
-            }
-            replace(next, ledger, isOwner() && !next.signedRoster().equals(own));
+    /** Takes up the roster of a guest, an inviter or an older peer. @throws MalformedException if it is not of this swarm */
+    void consider(Frame.RosterNews news, Party from) {
+        hearTime(news.epochSeconds(), from);
+        rosters.hear(Offers.join(Stream.of(news.signed())), from);
+    }
+
+    /** Only coordinators tell the time. */
+    void hearTime(long epochSeconds, Party from) {
+        if (!isOwner() && from.right() == Right.COORDINATE) {
+            clock.follow(epochSeconds);
         }
     }
 
@@ -361,15 +372,15 @@ public final class SwarmBook {
      * Answers a machine whose hello is refused. It may have been admitted by an administrator that this one has not heard of, which its
      * records prove. Or it has been removed, which it is shown; then nothing is taken from it.
      */
-    synchronized Optional<Frame.RosterNews> considerGuest(Frame.RosterNews news, NodeId guest) throws IOException {
+    Optional<Frame.RosterNews> considerGuest(Frame.RosterNews news, NodeId guest) {
         SwarmRecords told = SwarmRecords.parse(news.signed());
-        Administration both = administration.hear(told, guest, machine());
+        Administration both = administration().hear(told, guest, machine());
         if (both.hasActs() && both.roster().member(guest).isPresent()) {
-            consider(news, guest, Right.GUEST);
+            consider(news, new Party(guest, Right.GUEST));
             return Optional.of(news());
         }
-        return administration.hasActs() && both.hasKnown(guest)
-                ? Optional.of(news(SwarmRecords.withoutRoster(administration.proofsOfRemovals())))
+        return administration().hasActs() && both.hasKnown(guest)
+                ? Optional.of(news(SwarmRecords.withoutRoster(administration().proofsOfRemovals())))
                 : Optional.empty();
     }
 
@@ -382,46 +393,28 @@ public final class SwarmBook {
         return machine;
     }
 
-    Ledger ledger() {
-        return file.ledger();
-    }
-
-    /** Keeps what this machine has decided. */
-    synchronized void decide(Administration next, Ledger ledger) throws IOException {
-        replace(next, ledger, true);
-    }
-
-    private void replace(Administration next, Ledger ledger, boolean isOwn) throws IOException {
-        if (ended) {
-            return;
-        }
-        var changed = new SwarmFile(owner(), file.membership(), next.records(), ledger);
-        try {
-            changed.write(store);
-        } catch (IOException full) {
-            if (isOwn) {
-                throw full;
+    /** Ends the membership, and sets the swarm's records aside. The keys and the models' files stay. */
+    public void end() throws IOException {
+        records().values().forEach(Replica::save);
+        synchronized (rosters) {
+            if (!ended) {
+                new SwarmStore(store()).setAside(folder.id());
+                ended = true;
+                rosters.tellListeners();
             }
-            // A removal must take effect here too. After a restart, other members tell the roster again.
-            LOG.warn("the swarm's new roster holds, but was not saved: {}", full.getMessage());
-        }
-        file = changed;
-        boolean isNews = !next.equals(administration);
-        administration = next;
-        if (isNews) {
-            people.reconsider();
-            listeners.forEach(Runnable::run);
         }
     }
 
-    /** Forgets the swarm. The keys and the model's files stay. */
-    public synchronized void end() throws IOException {
-        Files.deleteIfExists(SwarmFile.in(store));
-        Files.deleteIfExists(ModelBook.file(store));
-        ended = true;
-        PeopleBook.forget(store);
-        SwarmCertificates.forget(store);
-        listeners.forEach(Runnable::run);
+    boolean hasEnded() {
+        return ended;
+    }
+
+    public UsageBook usage() {
+        return usage;
+    }
+
+    public CardBook cards() {
+        return cards;
     }
 
     public ModelBook models() {

@@ -7,9 +7,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Act;
+import shoal.codec.member.Administration;
 import shoal.codec.member.Invitation;
 import shoal.codec.member.Ledger;
 import shoal.codec.member.Signed;
@@ -27,21 +30,43 @@ import tools.jackson.databind.node.ObjectNode;
  * What a store remembers of its swarm, in {@code swarm.json}. It holds signed records and hashes of tickets, and nothing that lets
  * any machine in without the keys beside it.
  *
+ * @param id names the folder of the swarm's other records
  * @param ledger the invitations that this machine has given out
+ * @param predecessor the id of the swarm that this one succeeds; else empty
  */
-record SwarmFile(NodeId owner, Signed membership, SwarmRecords records, Ledger ledger) {
+record SwarmFile(
+        String id, NodeId owner, Signed membership, Administration administration, Ledger ledger, String predecessor) {
     /** A swarm without administrators keeps format 1, which earlier versions can open. */
     private static final int FORMAT = 2;
 
     private static final long MAX_BYTES = 32 << 20;
+
+    SwarmFile {
+        if (!id.matches("\\p{XDigit}+") || !predecessor.matches("\\p{XDigit}*")) {
+            throw new MalformedException("a swarm's id is not hexadecimal");
+        }
+    }
+
+    /** One key may found several swarms, each with another serial of its own. */
+    static String idOf(NodeId owner, Administration administration) {
+        return Hash256.sha256(new ByteWriter()
+                        .putHash(owner.hash())
+                        .putLong(administration.signedRoster().owner().serial())
+                        .toBytes())
+                .toHex()
+                .substring(0, 32);
+    }
+
+    SwarmFile with(Administration next, Ledger invitations) {
+        return new SwarmFile(id, owner, membership, next, invitations, predecessor);
+    }
 
     static Path in(Path store) {
         return store.resolve("swarm.json");
     }
 
     /** @throws MalformedException if it is damaged */
-    static SwarmFile read(Path store) throws IOException {
-        Path file = in(store);
+    static SwarmFile read(Path file) throws IOException {
         if (Files.size(file) > MAX_BYTES) {
             throw new MalformedException("it has more than " + MAX_BYTES + " bytes");
         }
@@ -68,25 +93,37 @@ record SwarmFile(NodeId owner, Signed membership, SwarmRecords records, Ledger l
                     .valueStream()
                     .map(act -> Act.unchecked(signed(act)))
                     .toList();
+            Administration known = Administration.of(owner, new SwarmRecords(signed(json.path("roster")), acts));
+            for (JsonNode other : json.path("other_rosters")) {
+                known = known.merge(new SwarmRecords(signed(other), List.of()));
+            }
             return new SwarmFile(
+                    json.path("id").asString(idOf(owner, known)),
                     owner,
                     signed(json.path("membership")),
-                    new SwarmRecords(signed(json.path("roster")), acts),
-                    new Ledger(entries));
+                    known,
+                    new Ledger(entries),
+                    json.path("predecessor").asString(""));
         } catch (JacksonException | IllegalArgumentException damaged) {
             throw new MalformedException("it is not the JSON that Shoal wrote", damaged);
         }
     }
 
     /** Replaces the file at once and waits for the disk, so that no crash undoes a removal. */
-    void write(Path store) throws IOException {
+    void write(Path file) throws IOException {
+        SwarmRecords records = administration.records();
         ObjectNode json = JsonMapper.shared()
                 .createObjectNode()
                 .put("format", records.acts().isEmpty() ? 1 : FORMAT)
+                .put("id", id)
+                .put("predecessor", predecessor)
                 .put("owner", owner.toHex())
                 .put("membership", text(membership))
                 .put("roster", text(records.roster()));
         records.acts().forEach(act -> json.withArrayProperty("acts").add(text(act.signed())));
+        administration
+                .otherRosters()
+                .forEach(other -> json.withArrayProperty("other_rosters").add(text(other)));
         ArrayNode invitations = json.putArray("invitations");
         for (Ledger.Entry entry : ledger.entries()) {
             ArrayNode usedBy = invitations
@@ -96,7 +133,7 @@ record SwarmFile(NodeId owner, Signed membership, SwarmRecords records, Ledger l
                     .putArray("used_by");
             entry.usedBy().forEach(id -> usedBy.add(id.toHex()));
         }
-        AtomicFile.write(in(store), json.toPrettyString() + "\n", AtomicFile.Option.DURABLE);
+        AtomicFile.write(file, json.toPrettyString() + "\n", AtomicFile.Option.DURABLE);
     }
 
     static Signed signed(JsonNode base64) {

@@ -43,6 +43,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.disk.WriteFaults;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerConnection;
@@ -85,7 +86,7 @@ final class MembershipTest {
     void found(Vertx given) throws IOException {
         vertx = given;
         bus = CommandBus.install(vertx);
-        owner = startOwner(SwarmBook.found(directory.resolve("owner"), CHARTER, "kitchen"));
+        owner = startOwner(new SwarmStore(directory.resolve("owner")).found(CHARTER, "kitchen"));
     }
 
     /** No machine may write while its store is being deleted. */
@@ -134,7 +135,7 @@ final class MembershipTest {
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
         guest.close().await();
-        return SwarmBook.admitted(store, owner.book.machine(), (Frame.Admitted) answer);
+        return new SwarmStore(store).admitted(owner.book.machine(), (Frame.Admitted) answer);
     }
 
     private Machine start(String name) throws IOException {
@@ -209,7 +210,7 @@ final class MembershipTest {
 
     @Test
     void aGuestGetsNoRosterAndLittleMemory() throws Exception {
-        SwarmBook foreign = SwarmBook.found(directory.resolve("foreign"), CHARTER, "kitchen");
+        SwarmBook foreign = new SwarmStore(directory.resolve("foreign")).found(CHARTER, "kitchen");
         PeerConnection guest = start(foreign, foreign.key())
                 .peers
                 .connectAsGuest(owner.peers.bound())
@@ -232,7 +233,7 @@ final class MembershipTest {
 
     @Test
     void anotherOwnersMemberIsRefused() throws IOException {
-        Machine foreign = startOwner(SwarmBook.found(directory.resolve("foreign"), CHARTER, "kitchen"));
+        Machine foreign = startOwner(new SwarmStore(directory.resolve("foreign")).found(CHARTER, "kitchen"));
         String said = assertThrows(
                         PeerRefusedException.class,
                         () -> foreign.peers.connect(owner.peers.bound()).await())
@@ -259,9 +260,9 @@ final class MembershipTest {
     void aWrongClockFollowsTheOwners() throws IOException {
         SwarmBook attic = admit("attic", Right.ASK);
         var news = new Frame.RosterNews(owner.book.news().signed(), 86_400);
-        attic.consider(news, owner.book.machine(), Right.COMPUTE);
+        attic.consider(news, new Party(owner.book.machine(), Right.COMPUTE));
         assertNotEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
-        attic.consider(news, owner.book.machine(), Right.COORDINATE);
+        attic.consider(news, new Party(owner.book.machine(), Right.COORDINATE));
         assertEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
     }
 
@@ -270,8 +271,12 @@ final class MembershipTest {
         Path store = directory.resolve("owner");
         byte[] ticket = Frame.copy(
                 new Administrator(owner.book).invite(Right.ASK, BOUND, 1, true).ticket());
-        byte[] kept = Frame.copy(
-                SwarmFile.read(store).ledger().entries().getFirst().signed().toBytes());
+        byte[] kept = Frame.copy(SwarmFile.read(SwarmFile.in(store))
+                .ledger()
+                .entries()
+                .getFirst()
+                .signed()
+                .toBytes());
         assertFalse(HexFormat.of().formatHex(kept).contains(HexFormat.of().formatHex(ticket)));
 
         String text = Files.readString(SwarmFile.in(store));
@@ -303,13 +308,14 @@ final class MembershipTest {
     @Test
     void aRemovalThatTheDiskHasRefusedIsSavedLater() throws IOException {
         Path store = directory.resolve("owner");
-        Path obstacle = Files.createFile(store.resolve("models"));
-        owner.book.models().put(ModelEntry.tombstone("gone", 1, ModelEntry.State.REMOVED));
-        Files.delete(obstacle);
+        try (var _ = new WriteFaults(store, 0)) {
+            owner.book.models().put(ModelEntry.tombstone("gone", 1, ModelEntry.State.REMOVED));
+        }
 
         owner.book.models().save();
 
-        assertTrue(ModelBook.read(store).find("gone").isPresent());
+        assertTrue(
+                SwarmBook.open(store).orElseThrow().models().list().find("gone").isPresent());
     }
 
     /** The porch was off while the attic became an administrator and admitted the cellar, and knows only machines that are gone. */
@@ -336,7 +342,7 @@ final class MembershipTest {
     @Test
     void noAdministratorIsAppointedWhileAMemberIsNotKnownToFollowThem() throws Exception {
         admit("attic", Right.COMPUTE);
-        Files.delete(directory.resolve("owner/versions.json"));
+        Files.delete(owner.book.folder().resolve("versions.json"));
         SwarmBook upgraded = SwarmBook.open(directory.resolve("owner")).orElseThrow();
         assertEquals(
                 List.of("attic"),
@@ -372,9 +378,7 @@ final class MembershipTest {
         assertTrue(takes(anns).test(restarted));
         assertFalse(takes(bens).test(restarted));
         assertThrows(IllegalStateException.class, () -> add(attic, "Eve", true));
-        for (Signed list : owner.book.people().signedLists().stream()
-                .map(SwarmFile::signed)
-                .toList()) {
+        for (Signed list : owner.book.people().value().signed()) {
             assertFalse(StandardCharsets.ISO_8859_1
                     .decode(list.content())
                     .toString()
@@ -395,14 +399,14 @@ final class MembershipTest {
         String thiefs = add(attic, "Eve", true);
         cellar.await(takes(anns)
                 .and(book -> book.roster().member(attic.book.machine()).isEmpty()));
-        cellar.book.people().hear(attic.book.people().signedLists(), owner.book.machine());
+        cellar.book.people().hear(attic.book.people().offer(cellar.book.self()), owner.book.self());
         assertFalse(takes(thiefs).test(cellar.book));
     }
 
     @Test
     void aMemberTakesALinkToItsAdministratorOnce() throws Exception {
         Machine attic = join("attic", Right.COMPUTE);
-        var exchange = new PeopleExchange(vertx.getOrCreateContext(), attic.peers, attic.book);
+        var exchange = new PersonLinks(attic.peers, attic.book, new OlderPeers(vertx.getOrCreateContext(), attic.book));
         var wish = new Local.RedeemLink(add(owner, "Ann", false), "iPhone");
         String key = exchange.redeem(wish).await().key();
         assertEquals(
@@ -419,25 +423,26 @@ final class MembershipTest {
         attic.await(takes(add(owner, "Ann", true)));
         Person ann = owner.book.people().all().named("Ann").getFirst();
         var heard = new CountDownLatch(1);
-        owner.book.people().onUsage(heard::countDown);
-        attic.book.people().count(ann.id(), 42);
+        owner.book.usage().onChange(heard::countDown);
+        attic.book.people().usage().count(ann.id(), 42);
         heard.await();
-        assertEquals(42, owner.book.people().tokensToday(ann));
-        owner.book.people().saveUsage();
+        assertEquals(42, owner.book.people().usage().tokensToday(ann));
+
         assertEquals(
                 42,
                 SwarmBook.open(directory.resolve("owner"))
                         .orElseThrow()
                         .people()
+                        .usage()
                         .tokensToday(ann));
     }
 
     @Test
     void aMachineThatHasLostItsPeopleStillAsksForKeys() throws IOException {
         Path store = directory.resolve("alone");
-        new PeopleKeys(SwarmBook.found(store, CHARTER, "alone").people())
+        new PeopleKeys(new SwarmStore(store).found(CHARTER, "alone").people())
                 .add("Ann", PeopleKeys.Rights.UNCHANGED, "", true);
-        PeopleBook anew = SwarmBook.found(store, CHARTER, "alone").people();
+        PeopleBook anew = new SwarmStore(store).found(CHARTER, "alone").people();
         assertEquals(List.of(false, true), List.of(anew.isOpen(), anew.hasHadPeople()));
         Files.writeString(store.resolve("people.json"), "{\"lists\": [");
         assertTrue(SwarmBook.open(store).orElseThrow().people().hasHadPeople());

@@ -32,7 +32,7 @@ import shoal.verticles.store.StoredFile;
 /** The work of one {@link Pull}: it finds room for a model, gets its files, and describes them. It blocks. */
 final class Acquisition {
     private final Host host;
-    private final ModelGossip gossip;
+    private final DiskSurveys disks;
     private final Pull pull;
     private final Set<String> origins;
     private final LongSupplier promised;
@@ -41,9 +41,9 @@ final class Acquisition {
     private final String file;
 
     /** @param promised what this machine's pulls have set aside */
-    Acquisition(Host host, ModelGossip gossip, Pull pull, Set<String> origins, LongSupplier promised) {
+    Acquisition(Host host, DiskSurveys disks, Pull pull, Set<String> origins, LongSupplier promised) {
         this.host = host;
-        this.gossip = gossip;
+        this.disks = disks;
         this.pull = pull;
         this.origins = origins;
         this.promised = promised;
@@ -161,10 +161,10 @@ final class Acquisition {
     private ModelFiles spread(ModelPreview preview, List<ModelFiles.Origin> parts) throws IOException {
         try (var remote = new RemoteModel(host.variables(), parts, pull, Thread::sleep)) {
             var spread = new SpreadPull(host, pull, remote, parts, preview.header());
-            List<ModelFiles.Share> shares = spread.plan(gossip.survey());
+            List<ModelFiles.Share> shares = spread.plan(disks.survey());
             Frame.FileEntry projector = projector(preview.header(), preview.path());
             if (projector != null) {
-                shares = spread.plan(gossip.survey()); // It has taken some of the room.
+                shares = spread.plan(disks.survey()); // It has taken some of the room.
             }
             StoredFile kept = spread.hash(file, shares);
             Frame.FileEntry weights = ModelDisk.entryOf(kept.metainfo());

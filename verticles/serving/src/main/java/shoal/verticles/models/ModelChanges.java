@@ -23,7 +23,7 @@ import shoal.verticles.membership.ModelBook;
 import shoal.verticles.progress.Progress;
 
 /** Carries out clients' orders. Each begins and ends with a survey, so it sees what others changed, and they see its result. It blocks. */
-record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores keeper, Deliveries deliveries) {
+record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores keeper, Deliveries deliveries) {
     private static final long FOLLOW_NANOS = 200_000_000;
 
     void carryOut(ModelOrder order) throws IOException {
@@ -32,13 +32,13 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
                     ErrorCode.NOT_ALLOWED,
                     "this machine was invited only to ask. Change the swarm's models on a member that computes.");
         }
-        Survey survey = gossip.survey();
+        Survey survey = disks.survey();
         switch (order) {
             case ModelOrder.Pull pull -> pull(pull, survey);
             case ModelOrder.Delete delete -> delete(delete, survey);
             case ModelOrder.Copy copy -> copy(copy);
         }
-        gossip.survey();
+        disks.survey();
     }
 
     private void pull(ModelOrder.Pull order, Survey before) throws IOException {
@@ -99,7 +99,7 @@ record ModelChanges(Host host, ModelGossip gossip, PullRuns pulls, DiskChores ke
             if (own != null && !own.end().getNow("").isEmpty()) {
                 throw new CommandException(own.end().join());
             }
-            Survey survey = gossip.survey();
+            Survey survey = disks.survey();
             Survey.Standing now = standing(name.shown(), survey)
                     .orElseThrow(() -> new CommandException("the pull of " + name.shown()
                             + " has ended: the model was removed, or another member could not get it. Pull it again."));

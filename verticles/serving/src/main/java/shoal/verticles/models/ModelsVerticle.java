@@ -41,7 +41,7 @@ public final class ModelsVerticle extends VerticleBase {
     private final LongSupplier memoryBytes;
 
     private Runnable stopListening = () -> {};
-    private ModelGossip gossip;
+    private DiskSurveys disks;
     private PullRuns pulls;
     private DiskChores keeper;
     private volatile boolean stopped;
@@ -71,9 +71,9 @@ public final class ModelsVerticle extends VerticleBase {
     public Future<?> start() {
         return vertx.executeBlocking(
                         () -> {
-                            gossip = new ModelGossip(
+                            disks = new DiskSurveys(
                                     context, peers, bus, book, () -> keeper.report(memoryBytes.getAsLong()));
-                            pulls = new PullRuns(host, gossip, origins);
+                            pulls = new PullRuns(host, disks, origins);
                             return true;
                         },
                         false)
@@ -89,7 +89,7 @@ public final class ModelsVerticle extends VerticleBase {
                 stream -> stream.onFrame(frame -> onThread(() -> deliveries.answer(stream.peer(), Delivery.of(frame)))
                         .onSuccess(answer -> stream.send(answer.toFrame()).onSuccess(_ -> stream.end()))
                         .onFailure(failure -> stream.refuse(CommandException.codeOf(failure), Host.reason(failure)))));
-        var changes = new ModelChanges(host, gossip, pulls, keeper, deliveries);
+        var changes = new ModelChanges(host, disks, pulls, keeper, deliveries);
         bus.answerLocally(
                 Addresses.CHANGE_MODELS,
                 order -> onThread(() -> {
@@ -100,13 +100,13 @@ public final class ModelsVerticle extends VerticleBase {
                 Addresses.LIST_MODELS,
                 couldChange -> onThread(() -> ModelListing.json(
                         book.models(),
-                        gossip.survey(),
+                        disks.survey(),
                         couldChange && book.right().includes(ModelList.TO_CHANGE))));
         bus.answerLocally(
                 Addresses.DISK_LIMITS,
                 root -> DiskKeeper.newest(host.list().listed()).get(root) instanceof ModelFiles files
                                 && files.keepers().size() > 1
-                        ? onThread(() -> gossip.survey().limits(files))
+                        ? onThread(() -> disks.survey().limits(files))
                         : Future.succeededFuture(Map.<NodeId, List<LayerRange>>of()));
         bus.listen(Addresses.FETCH_BEGUN, news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot())));
         bus.listen(Addresses.FILE_SEEDED, _ -> keeper.stir(false));
@@ -119,12 +119,12 @@ public final class ModelsVerticle extends VerticleBase {
             }
         });
         stopListening = book.models().onChange(() -> changed(true));
-        gossip.start();
+        disks.start();
         keeper.stir(false);
     }
 
     private void changed(boolean doubts) {
-        gossip.spread();
+        disks.spread();
         keeper.stir(doubts);
     }
 
@@ -137,7 +137,7 @@ public final class ModelsVerticle extends VerticleBase {
                 if (host.disk().mayBeRestored(files.root())) {
                     keeper.tidy(); // It hashes the file.
                 }
-                return gossip.lastSurvey().isLost(files) && gossip.survey().isLost(files) ? Survey.LOST : "";
+                return disks.lastSurvey().isLost(files) && disks.survey().isLost(files) ? Survey.LOST : "";
             }
         }
         return "";
@@ -152,10 +152,10 @@ public final class ModelsVerticle extends VerticleBase {
         var change = new SwarmChange(book.store());
         if (book.isOwner()
                 || !book.right().includes(ModelList.TO_CHANGE)
-                || change.brought().isEmpty()) {
+                || SwarmChange.toBring(book).isEmpty()) {
             return true;
         }
-        if (gossip.survey().machines().stream().filter(Survey.Seen::isOn).count() < 2) {
+        if (disks.survey().machines().stream().filter(Survey.Seen::isOn).count() < 2) {
             return false;
         }
         change.listBrought(book);

@@ -19,7 +19,7 @@ final class PullRuns {
     private static final Logger LOG = LoggerFactory.getLogger(PullRuns.class);
 
     private final Host host;
-    private final ModelGossip gossip;
+    private final DiskSurveys disks;
     private final Set<String> origins;
     private final Notes<Pull.Note> notes;
     private final Pulls pulls;
@@ -29,9 +29,9 @@ final class PullRuns {
     private boolean stopped;
 
     /** @param origins {@code api.pullOrigins} */
-    PullRuns(Host host, ModelGossip gossip, Set<String> origins) throws IOException {
+    PullRuns(Host host, DiskSurveys disks, Set<String> origins) throws IOException {
         this.host = host;
-        this.gossip = gossip;
+        this.disks = disks;
         this.origins = origins;
         pulls = new Pulls(host.book().machine());
         notes = new Notes<>(host.book().models().folder().resolve("pulls.json"), Pull.Note[].class);
@@ -44,7 +44,7 @@ final class PullRuns {
                 if (failure.isEmpty()) {
                     Host.startThread(
                             "model-delivery",
-                            () -> deliveries.deliver(note.name().shown(), gossip.survey(), _ -> {}));
+                            () -> deliveries.deliver(note.name().shown(), disks.survey(), _ -> {}));
                 }
             });
         }
@@ -101,14 +101,14 @@ final class PullRuns {
             case Pulls.Effect.Ask(long run) ->
                 pull.attempt(() -> {
                     pull.save();
-                    return new Pulls.Input.Surveyed(run, gossip.survey());
+                    return new Pulls.Input.Surveyed(run, disks.survey());
                 });
             case Pulls.Effect.Acquire(long run) ->
                 pull.attempt(() -> {
                     try (var _ = SleepLock.take(host.environment())) {
                         host.book()
                                 .models()
-                                .put(new Acquisition(pull.host(), gossip, pull, origins, this::promisedBytes).run());
+                                .put(new Acquisition(pull.host(), disks, pull, origins, this::promisedBytes).run());
                     }
                     return new Pulls.Input.Ended(run, "", pull.hasFiles());
                 });

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.BlockHasher;
@@ -20,6 +21,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -30,6 +32,9 @@ import shoal.verticles.store.StoredFile;
  * @param store of {@code up} or {@code join}
  */
 public record SwarmChange(Path store) {
+    private static final String TO_BRING = "to-bring";
+    private static final String BROUGHT = "brought";
+
     private Path note(String name) {
         return store.resolve("models").resolve(name);
     }
@@ -44,27 +49,26 @@ public record SwarmChange(Path store) {
         return Files.exists(note("files.json"));
     }
 
-    /** Keeps the list of a swarm that ends, with its system prompts and parameters. No swarm gets it before {@link #bring}. */
-    public void leaveBehind(List<ModelEntry> entries) throws IOException {
-        Files.deleteIfExists(note("brought"));
+    /** The swarm gets the machine's own models once it has told which names are taken. Each is brought once, so its removal stays. */
+    public void bring(SwarmBook book) throws IOException {
+        List<ModelEntry> before =
+                ModelBook.read(List.of(book.folder().resolve(BROUGHT))).entries();
+        write(
+                book.folder().resolve(TO_BRING),
+                new ModelList(new SwarmStore(store)
+                        .ownModels().listed().stream()
+                                .filter(entry -> before.stream()
+                                        .noneMatch(same -> same.file().equals(entry.file())))
+                                .toList()));
+    }
+
+    private static void write(Path file, ModelList list) throws IOException {
         AtomicFile.write(
-                note("left-behind"),
-                ByteBuffer.wrap(new ModelList(entries).toBytes()),
-                AtomicFile.Option.DURABLE,
-                AtomicFile.Option.OWNER_ONLY);
+                file, ByteBuffer.wrap(list.toBytes()), AtomicFile.Option.DURABLE, AtomicFile.Option.OWNER_ONLY);
     }
 
-    /** The swarm gets what was left behind, once this machine has heard which names are taken there. */
-    public void bring() throws IOException {
-        if (Files.exists(note("left-behind"))) {
-            Files.move(note("left-behind"), note("brought"), StandardCopyOption.REPLACE_EXISTING);
-        }
-    }
-
-    List<ModelEntry> brought() throws IOException {
-        return Files.exists(note("brought"))
-                ? ModelList.parse(Files.readAllBytes(note("brought"))).entries()
-                : List.of();
+    static List<ModelEntry> toBring(SwarmBook book) throws IOException {
+        return ModelBook.read(List.of(book.folder().resolve(TO_BRING))).entries();
     }
 
     /**
@@ -96,8 +100,10 @@ public record SwarmChange(Path store) {
         if (!hasHistory()) {
             return false;
         }
-        Set<Hash256> staying = Stream.concat(brought().stream(), ModelBook.read(store).listed().stream())
-                .flatMap(entry -> Stream.ofNullable(entry.files()))
+        Stream<ModelEntry> listed = SwarmBook.open(store).orElse(null) instanceof SwarmBook book
+                ? Stream.concat(toBring(book).stream(), book.models().list().listed().stream())
+                : new SwarmStore(store).ownModels().listed().stream();
+        Set<Hash256> staying = listed.flatMap(entry -> Stream.ofNullable(entry.files()))
                 .flatMap(files -> files.all().stream())
                 .map(Frame.FileEntry::piecesRoot)
                 .collect(Collectors.toSet());
@@ -105,17 +111,23 @@ public record SwarmChange(Path store) {
         boolean hasMoved = false;
         try (ShardStore files = ShardStore.open(SwarmBook.files(store), BlockHasher.plain())) {
             for (ModelDisk.Claim claim : claims.all()) {
-                if (!staying.contains(claim.root()) && !files.isUsersOwn(claim.root())) {
-                    hasMoved |= withdraw(claim, files);
-                }
+                Path moved = staying.contains(claim.root()) || files.isUsersOwn(claim.root())
+                        ? null
+                        : withdraw(claim, files);
+                hasMoved |= moved != null;
                 // A model of the same name in the new swarm says nothing about this file.
-                claims.replace(claim::equals, claim.named(""));
+                claims.replace(
+                        claim::equals,
+                        moved == null
+                                ? claim.named("")
+                                : new ModelDisk.Claim(claim.hash(), "", List.of(moved.toString()), null));
             }
         }
         return hasMoved;
     }
 
-    private boolean withdraw(ModelDisk.Claim claim, ShardStore files) throws IOException {
+    /** Returns where a fetched file lies now. It is served from there once a list has it again. */
+    private @Nullable Path withdraw(ModelDisk.Claim claim, ShardStore files) throws IOException {
         List<Path> folders =
                 List.of(ModelBook.pulledLinks(store), files.shardsDirectory(), ModelBook.namedLinks(store));
         for (Path link : ModelDisk.linksTo(claim.files(), folders)) {
@@ -124,19 +136,23 @@ public record SwarmChange(Path store) {
         StoredFile fetched = files.find(claim.root())
                 .filter(file -> file.isWhole() && files.ownBytes(claim.root()) > 0 && Files.exists(file.path()))
                 .orElse(null);
+        Path moved = null;
         if (fetched != null) {
             Path folder =
                     Files.createDirectories(earlierFiles().resolve(claim.root().toShortHex()));
-            Files.move(fetched.path(), folder.resolve(fetched.metainfo().name()), StandardCopyOption.REPLACE_EXISTING);
+            moved = Files.move(
+                    fetched.path(),
+                    folder.toRealPath().resolve(fetched.metainfo().name()),
+                    StandardCopyOption.REPLACE_EXISTING);
         }
         files.remove(claim.root());
-        return fetched != null;
+        return moved;
     }
 
     /** Lists what was brought. A name that the swarm has for another model gets this machine's name after it. */
     void listBrought(SwarmBook book) throws IOException {
         ModelBook models = book.models();
-        for (ModelEntry entry : brought()) {
+        for (ModelEntry entry : toBring(book)) {
             if (entry.files() instanceof ModelFiles files) {
                 String name = entry.name();
                 ModelEntry there;
@@ -158,7 +174,9 @@ public record SwarmChange(Path store) {
                 }
             }
         }
-        Files.deleteIfExists(note("brought"));
+        Path brought = book.folder().resolve(BROUGHT);
+        write(brought, ModelBook.read(List.of(brought, book.folder().resolve(TO_BRING))));
+        Files.deleteIfExists(book.folder().resolve(TO_BRING));
     }
 
     private static boolean isSame(ModelEntry one, ModelEntry other) {

@@ -17,6 +17,7 @@ import shoal.codec.member.Charter;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.store.ShardStore;
 
 /** What a removal deletes outside the store. */
@@ -72,7 +73,7 @@ class ModelDiskTest {
     private ModelDisk disk(String name, String cache) throws IOException {
         Path store = directory.resolve(name);
         if (!stores.containsKey(name)) {
-            SwarmBook.found(store, new Charter(name, name, false, List.of(), List.of(), List.of(), 0), name);
+            new SwarmStore(store).found(new Charter(name, name, false, List.of(), List.of(), List.of(), 0), name);
             stores.put(name, ShardStore.open(SwarmBook.files(store), BlockHasher.plain()));
         }
         return new ModelDisk(

@@ -84,7 +84,7 @@ public final class Entrance implements OwnOrigins {
         keys.onChange(wake);
         if (machine != null) {
 
-            var others = new OtherPages(peers, book(), this::wake);
+            var others = new OtherPages(peers, bus, book(), this::wake);
             otherPages = others;
             book().onChange(wake);
             book().people().onChange(wake);
@@ -183,7 +183,7 @@ public final class Entrance implements OwnOrigins {
 
     private synchronized SwarmCertificates certificates() {
         if (certificates == null) {
-            certificates = new SwarmCertificates(book().store(), SwarmNames.of(book().owner()), book().clock());
+            certificates = new SwarmCertificates(book().folder(), SwarmNames.of(book().owner()), book().clock());
         }
         return certificates;
     }

@@ -1,5 +1,6 @@
 package shoal.verticles.api.entrance;
 
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
@@ -13,10 +14,13 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.membership.SwarmBook;
@@ -25,33 +29,36 @@ import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.Reach;
 
-/** Exchanges {@link PageCard}s with the other members, and carries wishes for certificates to the administrators. One event loop. */
+/** Reads the other members' {@link PageCard}s, and carries wishes for certificates to the administrators. One event loop. */
 final class OtherPages {
     private static final Logger LOG = LoggerFactory.getLogger(OtherPages.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     private final Peers peers;
+    private final CommandBus bus;
     private final SwarmBook book;
     private final Runnable onNews;
     private final Map<NodeId, PageCard> cards = new HashMap<>();
-
-    /** The card that each was last sent, or that could not be sent for want of a connection. */
-    private final Map<NodeId, PageCard> sent = new HashMap<>();
 
     /** The administrators that have not granted a wish since they were last heard. */
     private final Set<NodeId> failed = new HashSet<>();
 
     private PageCard own = PageCard.CLOSED;
 
-    OtherPages(Peers peers, SwarmBook book, Runnable onNews) {
+    OtherPages(Peers peers, CommandBus bus, SwarmBook book, Runnable onNews) {
         this.peers = peers;
         this.book = book;
         this.onNews = onNews;
+        this.bus = bus;
+        Context loop = peers.vertx().getOrCreateContext();
+        book.cards().onChange(() -> loop.runOnContext(_ -> read()));
         peers.onPeer(peer -> {
-            if (peer.has(Feature.ENTRANCE) && sent.remove(peer.id()) != null) {
+            read(peer);
+            if (failed.remove(peer.id())) {
                 onNews.run();
             }
         });
+        read();
     }
 
     private Stream<NodeId> withPage() {
@@ -82,42 +89,46 @@ final class OtherPages {
         return all;
     }
 
-    /** Sends the card to those that lack it. Completes when all have answered or failed. */
+    /** Publishes the own card. Completes when the other members have told theirs, or failed. */
     Future<?> tell(PageCard card) {
+        boolean isNews = !card.toOrder(null, null).equals(book.cards().of(book.machine()));
         own = card;
+        book.cards().put(book.machine(), card.toOrder(null, null));
         return Future.join(withPage()
-                        .filter(id -> !id.equals(book.machine()) && !card.equals(sent.put(id, card)))
-                        .map(id -> ask(id, card.toOrder(null, null)))
+                        .filter(id -> !id.equals(book.machine()) && (isNews || failed.contains(id)))
+                        .map(id -> bus.ask(Addresses.EXCHANGE_RECORDS, id).onSuccess(_ -> failed.remove(id)))
                         .toList())
-                .otherwiseEmpty();
+                .transform(_ -> read());
+    }
+
+    /** Only the connection tells whether a card's address is of this network. */
+    private Future<?> read() {
+        return peers.connected().onSuccess(all -> all.forEach(this::read));
+    }
+
+    private void read(PeerConnection peer) {
+        try {
+            if (peer.has(Feature.ENTRANCE)
+                    && !peer.id().equals(book.machine())
+                    && book.cards().of(peer.id()) instanceof MemberOrder.Entrance told) {
+                boolean isNear = peer.way().isDirect()
+                        && (Reach.isLoopback(peer.remote())
+                                || peer.remote().host().equals(told.address()));
+                PageCard card = isNear ? PageCard.of(told) : PageCard.of(told).fromAfar();
+                if (!card.equals(cards.put(peer.id(), card))) {
+                    failed.remove(peer.id());
+                    onNews.run();
+                }
+            }
+        } catch (MalformedException unusable) {
+            LOG.debug("no card from {}: {}", peer, unusable.getMessage());
+        }
     }
 
     /** For a swarm that has no people any more. */
     void close() {
         own = PageCard.CLOSED;
-        sent.clear();
-    }
-
-    private Future<MemberOrder.Entrance> ask(NodeId id, MemberOrder.Entrance order) {
-        return peers.connect(id)
-                .compose(peer -> !peer.has(Feature.ENTRANCE)
-                        ? Future.failedFuture("it runs an earlier version")
-                        : order.sendTo(peer, TIMEOUT)
-                                .map(answer -> hear(peer, answer))
-                                .onFailure(_ -> sent.remove(id)))
-                .onFailure(failure -> LOG.debug("no card from {}: {}", id.toShortHex(), failure.getMessage()));
-    }
-
-    private MemberOrder.Entrance hear(PeerConnection peer, MemberOrder.Entrance order) {
-        PageCard told = PageCard.of(order);
-        boolean isNear = peer.way().isDirect()
-                && (Reach.isLoopback(peer.remote()) || peer.remote().host().equals(told.address()));
-        PageCard card = isNear ? told : told.fromAfar();
-        failed.remove(peer.id());
-        if (!card.equals(cards.put(peer.id(), card))) {
-            onNews.run();
-        }
-        return order;
+        book.cards().put(book.machine(), own.toOrder(null, null));
     }
 
     /** @param grant turns a wish into the answer to it */
@@ -125,10 +136,9 @@ final class OtherPages {
         if (withPage().noneMatch(order.from()::equals)) {
             return Future.failedFuture("the machine has no page");
         }
-        return peers.connect(order.from())
-                .compose(peer -> hear(peer, order.order()).wish() instanceof String wish
-                        ? grant.apply(wish).map(pem -> own.toOrder(null, pem))
-                        : Future.succeededFuture(own.toOrder(null, null)));
+        return order.order().wish() instanceof String wish
+                ? grant.apply(wish).map(pem -> own.toOrder(null, pem))
+                : Future.succeededFuture(own.toOrder(null, null));
     }
 
     /** The administrator with the greatest authority, as far as it answers. */
@@ -142,11 +152,9 @@ final class OtherPages {
     }
 
     Future<String> wish(NodeId administrator, String wish) {
-        return ask(administrator, own.toOrder(wish, null))
+        return peers.connect(administrator)
+                .compose(peer -> own.toOrder(wish, null).sendTo(peer, TIMEOUT))
                 .map(answer -> Objects.requireNonNullElse(answer.granted(), ""))
-                .onFailure(_ -> {
-                    failed.add(administrator);
-                    sent.remove(administrator); // Its next card makes it count again.
-                });
+                .onFailure(_ -> failed.add(administrator));
     }
 }

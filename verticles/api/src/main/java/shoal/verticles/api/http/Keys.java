@@ -104,7 +104,7 @@ public final class Keys {
         People all = people.all();
         Device device = all.withKey(sent).orElse(null);
         if (device != null) {
-            people.see(device);
+            people.usage().see(device);
             request.put(PERSON, all.persons().get(device.person()));
             running.put(request, sent);
             request.addEndHandler(_ -> running.remove(request));

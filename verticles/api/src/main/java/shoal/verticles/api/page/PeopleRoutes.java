@@ -73,7 +73,11 @@ public record PeopleRoutes(
                         .put("name", person == null ? null : person.name())
                         .put("may_manage", Keys.mayManage(request))
                         .put("daily_tokens", person == null ? 0 : person.dailyTokens())
-                        .put("tokens_today", person == null || people == null ? 0 : people.tokensToday(person)));
+                        .put(
+                                "tokens_today",
+                                person == null || people == null
+                                        ? 0
+                                        : people.usage().tokensToday(person)));
     }
 
     private static void write(RoutingContext request, ObjectNode json) {

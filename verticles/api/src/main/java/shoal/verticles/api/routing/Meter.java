@@ -34,7 +34,7 @@ public final class Meter {
         return people != null
                         && people.all().persons().get(id) instanceof Person person
                         && person.dailyTokens() > 0
-                        && people.tokensToday(person) >= person.dailyTokens()
+                        && people.usage().tokensToday(person) >= person.dailyTokens()
                 ? String.format(
                         Locale.ROOT,
                         "you have used your %,d tokens for today. More come at midnight",
@@ -58,7 +58,8 @@ public final class Meter {
         }
 
         /** Ask it before the first token: many requests may have been accepted while tokens were left. An answer that has begun ends whole. */
-        @Nullable String refusal() {
+        @Nullable
+        String refusal() {
             return person.isPresent() ? Meter.this.refusal(person.getAsLong()) : null;
         }
 
@@ -89,7 +90,7 @@ public final class Meter {
             long tokens = unbooked + more;
             unbooked = 0;
             if (people != null && person.isPresent() && tokens > 0) {
-                people.count(person.getAsLong(), tokens);
+                people.usage().count(person.getAsLong(), tokens);
             }
         }
     }

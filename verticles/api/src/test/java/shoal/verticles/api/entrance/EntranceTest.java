@@ -54,6 +54,7 @@ import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
@@ -81,12 +82,12 @@ final class EntranceTest {
         }
 
         private String root() throws IOException {
-            String pem = Files.readString(book.store().resolve("https.pem"));
+            String pem = Files.readString(book.folder().resolve("https.pem"));
             return pem.substring(pem.lastIndexOf("-----BEGIN"));
         }
 
         boolean hasAuthority() {
-            return Files.exists(book.store().resolve("authority.pem"));
+            return Files.exists(book.folder().resolve("authority.pem"));
         }
 
         void addPerson() throws IOException {
@@ -137,7 +138,7 @@ final class EntranceTest {
 
     private Machine found(boolean isPrivate) throws IOException {
         var charter = new Charter("home", "shoal", isPrivate, List.of(), List.of(), List.of(), 0);
-        Machine owner = start(SwarmBook.found(directory.resolve("desk"), charter, "desk"), 1);
+        Machine owner = start(new SwarmStore(directory.resolve("desk")).found(charter, "desk"), 1);
         new Administrator(owner.book).amend(before -> before.withAddresses(owner.peers.advertised()));
         return owner;
     }
@@ -157,7 +158,7 @@ final class EntranceTest {
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
         guest.close().await();
-        return start(SwarmBook.admitted(store, owner.book.machine(), (Frame.Admitted) answer), generation);
+        return start(new SwarmStore(store).admitted(owner.book.machine(), (Frame.Admitted) answer), generation);
     }
 
     private static Frame wish(Machine from, Machine to, String wish) {

@@ -1,9 +1,13 @@
 package shoal.verticles.cli.common;
 
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -114,5 +118,22 @@ public final class Terminal {
         public void print(char[] text) {
             print(String.valueOf(text));
         }
+    }
+
+    /** Asks a question whose default is no. */
+    public static boolean confirms(Environment environment, BufferedReader keyboard, String question)
+            throws IOException {
+        environment.out().print(question + " [y/N] ");
+        environment.out().flush();
+        return keyboard.readLine() instanceof String line
+                && List.of("y", "yes").contains(line.strip().toLowerCase(Locale.ROOT));
+    }
+
+    /** The same for a command that reads nothing else. */
+    public static boolean confirms(Environment environment, String question) throws IOException {
+        return confirms(
+                environment,
+                new BufferedReader(new InputStreamReader(environment.in(), StandardCharsets.UTF_8)),
+                question);
     }
 }

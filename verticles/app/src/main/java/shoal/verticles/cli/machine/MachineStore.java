@@ -13,6 +13,7 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
@@ -67,11 +68,13 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
     /** Where this command keeps its swarm, whether it has one yet or not. */
     public static Path of(Environment environment, @Nullable Path named, String command) throws IOException {
         Path usual = root(environment, named).resolve(command);
-        Path other = root(environment, named).resolve(OWNER);
+        Path other = root(environment, named).resolve(command.equals(OWNER) ? MEMBER : OWNER);
         // A machine that was alone before it joined has its settings and files there, also after it has left.
         boolean hasLeft = Files.notExists(usual)
                 && Files.exists(other)
-                && SwarmBook.open(other).isEmpty();
+                && (command.equals(OWNER)
+                        ? new SwarmStore(other).resumable().isPresent()
+                        : SwarmBook.open(other).isEmpty());
         return find(environment, named, command)
                 .map(MachineStore::path)
                 .orElse(named != null ? named : hasLeft ? other : usual);
@@ -82,9 +85,11 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
         return book.isOwner() ? OWNER : MEMBER;
     }
 
-    /** Whether it is a swarm of this machine alone, such as {@code shoal run} starts. */
+    /** Whether it is a swarm of this machine alone and without people, such as {@code shoal run} starts. */
     public boolean isAlone() {
-        return book.isOwner() && book.roster().members().size() == 1;
+        return book.isOwner()
+                && book.roster().members().size() == 1
+                && !book.people().isOpen();
     }
 
     public String swarmName() {

@@ -111,12 +111,13 @@ public final class JoinCommand implements Callable<Integer> {
         }
         boolean isForeign = own != null && code != null && !code.isOf(own.book().owner());
         OwnSwarm ending = own != null && isForeign && own.isAlone() ? new OwnSwarm(environment, own) : null;
+        boolean brings = Boolean.TRUE.equals(bringModels);
         if (ending != null) {
-            ending.giveWay(bringModels, keyboard);
+            brings = ending.giveWay(bringModels, keyboard);
             machineOptions.useStore(ending.machine().path());
-        } else if (own != null && isForeign) {
-            environment.println("This machine also owns \"" + own.swarmName()
-                    + "\". Commands go to that swarm while it runs," + " and to the joined one with --store "
+        } else if (own != null && isForeign && !own.path().equals(machineOptions.folder(MachineStore.MEMBER))) {
+            environment.println("This machine also owns \"" + own.swarmName() + "\"" + withPeople(own.book())
+                    + ". Commands go to that swarm while it runs," + " and to the joined one with --store "
                     + machineOptions.folder(MachineStore.MEMBER));
         }
         if (code != null
@@ -133,14 +134,15 @@ public final class JoinCommand implements Callable<Integer> {
         RoleStores.migrate(settings.store());
         boolean isNew = SwarmBook.open(settings.store()).isEmpty();
         SwarmBook book = membership(code, settings);
+        if (brings) {
+            new SwarmChange(settings.store()).bring(book);
+        }
         MachineOptions.enter(environment, settings.store(), book.owner(), isNew);
         if (ending != null) {
-            ending.dropSettings();
+            ending.setSettingsAside();
             settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
         }
-        if (Boolean.TRUE.equals(bringModels)) {
-            new SwarmChange(settings.store()).bring();
-        }
+
         machineOptions.tellSettings();
         if (machineOptions.isBackground()) {
             return machineOptions.startInBackground(settings, book, false)
@@ -170,8 +172,8 @@ public final class JoinCommand implements Callable<Integer> {
         }
         String name = before.roster().charter().name();
         if (before.isOwner()) {
-            throw new ProfileException(settings.store() + " belongs to the owner of \"" + name
-                    + "\". Start that swarm with shoal up, or join with --store DIR.");
+            throw new ProfileException(settings.store() + " belongs to the owner of \"" + name + "\""
+                    + withPeople(before) + ". Start that swarm with shoal up, or join with --store DIR.");
         }
         if (given == null) {
             return before;
@@ -200,6 +202,10 @@ public final class JoinCommand implements Callable<Integer> {
                     "This machine is a member already and goes on as it was, although " + ErrorLine.of(notAgain));
             return before;
         }
+    }
+
+    private static String withPeople(SwarmBook own) {
+        return own.people().isOpen() ? ", whose people keep their keys" : "";
     }
 
     private static boolean isOfFellow(InvitationCode code, SwarmBook book) {

@@ -2,8 +2,8 @@ package shoal.verticles.cli.swarm;
 
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.models.ModelEntry;
@@ -14,17 +14,19 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingScope;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.service.UserService;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
 record OwnSwarm(Environment environment, MachineStore machine) {
     /**
-     * Ends its process, and notes the models to bring along. The swarm itself lasts until the new owner has admitted the machine.
+     * Ends its process, and returns whether its models come along. The swarm itself lasts until the new owner has admitted the machine.
      *
      * @param bring as the user has said it on the command line; null to ask
      */
-    void giveWay(@Nullable Boolean bring, BufferedReader keyboard) throws IOException, InterruptedException {
+    boolean giveWay(@Nullable Boolean bring, BufferedReader keyboard) throws IOException, InterruptedException {
         if (environment.home().directory() != null
                 && UserService.ofSystem(environment).isInstalledFor(machine.path())) {
             throw new ProfileException("a service starts this machine's own swarm. Run shoal service uninstall,"
@@ -35,26 +37,44 @@ record OwnSwarm(Environment environment, MachineStore machine) {
                 .toList();
         boolean brings = !models.isEmpty() && (bring != null ? bring : ask(environment, models, keyboard));
         DownCommand.end(environment, machine);
-        var change = new SwarmChange(machine.path());
-        change.enter(machine.book().owner(), false);
-        change.leaveBehind(models);
-        if (brings) {
-            change.bring();
-        } else if (!models.isEmpty()) {
+        new SwarmChange(machine.path()).enter(machine.book().owner(), false);
+        if (!brings && !models.isEmpty()) {
             say(
                     environment,
                     "The new swarm does not get " + names(models)
                             + ". A later start with shoal join --bring-models changes that.");
         }
+        return brings;
     }
 
     /** The swarm's settings are the new owner's now, and a member could not unset them. */
-    void dropSettings() throws IOException {
+    void setSettingsAside() throws IOException {
         SavedSettings saved = SavedSettings.read(machine.path());
-        for (String key : saved.values().keySet()) {
-            saved = SettingScope.of(key) == SettingScope.SWARM ? saved.with(key, null) : saved;
-        }
+        SavedSettings aside = SavedSettings.read(machine.book().folder());
+        aside.values().clear();
+        aside.values().putAll(saved.values());
+        aside.values().keySet().removeIf(key -> SettingScope.of(key) != SettingScope.SWARM);
+        aside.write();
+        saved.values().keySet().removeAll(aside.values().keySet());
         saved.write();
+    }
+
+    /** Takes up the swarm that has given way, if the machine is in none now. */
+    static void resume(Environment environment, Path store) throws IOException {
+        var swarms = new SwarmStore(store);
+        if (SwarmBook.open(store).isPresent()) {
+            return;
+        }
+        swarms.migrate();
+        if (new SwarmChange(store).hasHistory()) {
+            MachineOptions.enter(environment, store, SwarmBook.machineKey(store).nodeId(), true);
+        }
+        if (swarms.resumable().orElse(null) instanceof SwarmBook own) {
+            SavedSettings saved = SavedSettings.read(store);
+            SavedSettings.read(own.folder()).values().forEach(saved.values()::putIfAbsent);
+            saved.write();
+            swarms.resume(own);
+        }
     }
 
     private static boolean ask(Environment environment, List<ModelEntry> models, BufferedReader keyboard)
@@ -65,10 +85,7 @@ record OwnSwarm(Environment environment, MachineStore machine) {
         say(
                 environment,
                 "This machine has " + names(models) + ". All members could use and copy what it brings along.");
-        environment.out().print("Bring " + (models.size() == 1 ? "it" : "them") + " along? [y/N] ");
-        environment.out().flush();
-        return keyboard.readLine() instanceof String line
-                && List.of("y", "yes").contains(line.strip().toLowerCase(Locale.ROOT));
+        return Terminal.confirms(environment, keyboard, "Bring " + (models.size() == 1 ? "it" : "them") + " along?");
     }
 
     private static String names(List<ModelEntry> models) {

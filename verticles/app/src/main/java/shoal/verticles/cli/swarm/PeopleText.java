@@ -6,7 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.people.Device;
+import shoal.codec.people.People;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalQr;
@@ -68,6 +72,16 @@ final class PeopleText {
         return device == null
                 ? name + " is removed, with all keys and links."
                 : name + "'s " + device.strip() + " is removed. The other devices stay.";
+    }
+
+    /** Such as "Ann's phone, Ben's key". */
+    static String devices(People people, Predicate<Device> which) {
+        return people.persons().values().stream()
+                .flatMap(person -> people.devicesOf(person.id()).stream()
+                        .filter(which)
+                        .map(device -> person.name() + "'s " + device.name()))
+                .sorted()
+                .collect(Collectors.joining(", "));
     }
 
     static String table(List<Reply.Usage> people, long nowSeconds) {

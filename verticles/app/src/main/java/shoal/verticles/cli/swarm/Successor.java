@@ -3,27 +3,29 @@ package shoal.verticles.cli.swarm;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import shoal.codec.member.Charter;
+import shoal.codec.member.Member;
 import shoal.codec.models.ModelEntry;
-import shoal.codec.models.ModelList;
 import shoal.codec.people.People;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.machine.Hearing;
 import shoal.verticles.machine.RoleStores;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingScope;
-import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.models.SwarmChange;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.UserService;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Makes a member the owner of a new swarm, which has the name, the settings and the models of its old one. */
+/** Makes a member the owner of a new swarm, which has the name, the settings, the people and the models of its old one. */
 record Successor(Environment environment, MachineStore member) {
     void found() throws IOException, InterruptedException {
         requireOrphaned();
@@ -35,6 +37,13 @@ record Successor(Environment environment, MachineStore member) {
         DownCommand.end(environment, member);
         RoleStores.migrate(member.path());
         SwarmBook old = SwarmBook.open(member.path()).orElseThrow();
+        List<Member> heard = Hearing.ofAll(environment, old);
+        for (Member other : heard) {
+            requireOrphaned(
+                    other.name(),
+                    other.id().equals(old.owner()),
+                    old.administration().isAdministrator(other.id()));
+        }
         Charter charter = old.roster().charter();
         SavedSettings settings = SavedSettings.read(member.path());
         for (Map.Entry<String, String> each : SettingScope.usable(charter).entrySet()) {
@@ -44,28 +53,16 @@ record Successor(Environment environment, MachineStore member) {
         List<ModelEntry> listed = old.models().list().listed().stream()
                 .filter(entry -> entry.files() != null)
                 .toList();
-        ModelBook.write(
-                member.path(),
-                new ModelList(listed.stream().map(ModelEntry::inherited).toList()));
+
         new SwarmChange(member.path()).carryOver(old.machine());
-        People people = old.people().all();
-        SwarmBook founded = SwarmBook.found(
-                member.path(),
-                new Charter(
-                        charter.name(),
-                        charter.cluster(),
-                        charter.isPrivate(),
-                        List.of(),
-                        charter.relays(),
-                        List.of(),
-                        0),
-                old.name());
-        founded.people().change(_ -> people);
+        SwarmBook founded = new SwarmStore(member.path())
+                .foundSuccessor(charter.withoutModels().withAddresses(List.of()));
         say(
                 environment,
                 "This machine now owns the successor of \"" + charter.name() + "\""
                         + (charter.isPrivate() ? ", which is private too" : "")
                         + ". The other members follow with the invitation below, and keep their files.");
+        tellPeople(founded.people().all(), heard);
         listed.stream()
                 .filter(ModelEntry::withheld)
                 .forEach(entry -> say(
@@ -74,19 +71,37 @@ record Successor(Environment environment, MachineStore member) {
                                 + " were on the old owner's machine alone. It runs without them."));
     }
 
-    /** Only the owner coordinates a private swarm, so there no other administrator can help. */
+    private void tellPeople(People people, List<Member> heard) {
+        if (!people.devices().isEmpty()) {
+            say(
+                    environment,
+                    "These keys stay valid, by what "
+                            + (heard.isEmpty()
+                                    ? "this machine alone knows"
+                                    : "this machine has heard from "
+                                            + heard.stream().map(Member::name).collect(Collectors.joining(", ")))
+                            + ": " + PeopleText.devices(people, _ -> true)
+                            + ". Take one away with: shoal people remove NAME --device DEVICE");
+        }
+    }
+
+    /** A machine that runs is asked first, so that a refusal does not end it. */
     private void requireOrphaned() throws IOException {
-        boolean isPrivate = member.book().roster().charter().isPrivate();
         List<Reply.Member> members =
                 member.isRunning() ? member.give(new Order.Members()).roster().members() : List.of();
         for (Reply.Member other : members) {
-            boolean leads = other.role().equals("owner") || !isPrivate && other.administrator();
-            if (leads
-                    && Boolean.TRUE.equals(other.online())
+            if (Boolean.TRUE.equals(other.online())
                     && !other.id().equals(member.book().machine().toHex())) {
-                throw new ProfileException(other.name() + " is online and administers \"" + member.swarmName()
-                        + "\", which therefore needs no successor.");
+                requireOrphaned(other.name(), other.role().equals("owner"), other.administrator());
             }
+        }
+    }
+
+    /** Only the owner coordinates a private swarm, so there no other administrator can help. */
+    private void requireOrphaned(String online, boolean isOwner, boolean isAdministrator) {
+        if (isOwner || isAdministrator && !member.book().roster().charter().isPrivate()) {
+            throw new ProfileException(online + " is online and administers \"" + member.swarmName()
+                    + "\", which therefore needs no successor.");
         }
     }
 

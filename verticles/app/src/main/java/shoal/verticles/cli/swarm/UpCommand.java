@@ -17,6 +17,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
+import shoal.codec.models.ModelList;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
@@ -38,7 +39,7 @@ import shoal.verticles.machine.OwnerMembership;
 import shoal.verticles.machine.RoleStores;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.models.SwarmChange;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
@@ -141,6 +142,7 @@ public final class UpCommand implements Callable<Integer> {
         if (!successor && machineOptions.membershipAlone() instanceof MachineStore member) {
             throw refusalOfMember(member.path(), member.book());
         }
+        OwnSwarm.resume(environment, machineOptions.folder(MachineStore.OWNER));
         MachineSettings chosen =
                 machineOptions.settings(MachineStore.OWNER, remembered()).withTracker(tracker);
         List<Endpoint> named = namedRelays(chosen);
@@ -148,14 +150,9 @@ public final class UpCommand implements Callable<Integer> {
         if (before.isPresent() && !before.get().isOwner()) {
             throw refusalOfMember(chosen.store(), before.get());
         }
-        if (before.isEmpty() && new SwarmChange(chosen.store()).hasHistory()) {
-            MachineOptions.enter(
-                    environment,
-                    chosen.store(),
-                    SwarmBook.machineKey(chosen.store()).nodeId(),
-                    true);
-        }
-        @Nullable Charter earlier = before.map(
+
+        @Nullable
+        Charter earlier = before.map(
                         book -> book.administration().signedRoster().charter())
                 .orElse(null);
         boolean staysPrivate = isPrivate(earlier);
@@ -173,7 +170,10 @@ public final class UpCommand implements Callable<Integer> {
                 chatTemplate == null ? null : TemplateFile.read(chatTemplate));
         MachineSettings settings;
         SwarmBook book;
-        try (SeedLinks seeds = names.isEmpty() ? models.again(earlier) : models.named(names)) {
+        try (SeedLinks seeds = names.isEmpty()
+                ? models.again(
+                        earlier, before.map(known -> known.models().list()).orElse(ModelList.EMPTY))
+                : models.named(names)) {
             settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet(environment);
 
@@ -181,7 +181,8 @@ public final class UpCommand implements Callable<Integer> {
             Charter charter = charter(settings, seeds, models.presets(), named, earlier);
             book = before.isPresent()
                     ? SwarmBook.open(settings.store()).orElseThrow()
-                    : SwarmBook.found(settings.store(), charter, settings.machineName());
+                    : new SwarmStore(settings.store()).found(charter, settings.machineName());
+            models.enterIn(book.models());
             new Administrator(book).amend(_ -> charter);
             if (context != null && book.administration().hasActs()) {
                 new Administrator(book).configure("compute.contextLength", context.toString());

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiFunction;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.member.Charter;
@@ -41,6 +42,7 @@ final class UpModels {
 
     private final UpPresets presets = new UpPresets();
     private final @Nullable String chatTemplate;
+    private UnaryOperator<ModelList> listing = UnaryOperator.identity();
 
     /** @param chatTemplate the Jinja text for the one model; null for none */
     UpModels(
@@ -77,9 +79,9 @@ final class UpModels {
     }
 
     /** Takes the models of the last start that were not removed since. @param earlier null at the first start */
-    SeedLinks again(@Nullable Charter earlier) throws IOException {
+    SeedLinks again(@Nullable Charter earlier, ModelList list) throws IOException {
         List<String> names = earlier == null ? List.of() : earlier.models();
-        ModelList list = ModelBook.read(settings.store());
+
         requireOneForTemplate(names);
         var given = new HashMap<String, ModelPreset>();
         for (String name : names) {
@@ -138,15 +140,14 @@ final class UpModels {
                 changed.add(seededName(file));
             }
         }
-        SeedLinks seeds = SeedLinks.create(settings.store(), files, projectors, arriving);
-        try {
-            ModelBook.write(
-                    settings.store(),
-                    change.apply(ModelBook.read(settings.store()), given).withoutFilesOf(changed));
-            return seeds;
-        } catch (IOException | RuntimeException failure) {
-            seeds.close();
-            throw failure;
+        listing = list -> change.apply(list, given).withoutFilesOf(changed);
+        return SeedLinks.create(settings.store(), files, projectors, arriving);
+    }
+
+    /** Call it once the models are found. */
+    void enterIn(ModelBook book) throws IOException {
+        if (!listing.apply(book.list()).equals(book.list())) {
+            book.change(listing);
         }
     }
 

@@ -3,7 +3,6 @@ package shoal.verticles.models;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
@@ -12,7 +11,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
@@ -28,16 +26,17 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.membership.OlderPeers;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
 /**
- * Spreads the list of models. Members compare theirs when they connect and after each change, and tell of their disks as they do.
+ * Asks the members what their disks hold. A report is about a list of models, so two machines with different lists first exchange their records.
  * Its methods may be called on any thread.
  */
-final class ModelGossip {
-    private static final Logger LOG = LoggerFactory.getLogger(ModelGossip.class);
+final class DiskSurveys {
+    private static final Logger LOG = LoggerFactory.getLogger(DiskSurveys.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
 
     private static final long PATIENCE_SECONDS = 3;
@@ -48,18 +47,20 @@ final class ModelGossip {
     private final SwarmBook book;
     private final Callable<DiskReport> own;
     private final Notes<Heard> heard;
+    private final OlderPeers older;
 
     /** What a machine last said of its files, for while it is off. @param report in base64 */
     record Heard(String machine, String report) {}
 
     /** It blocks. */
-    ModelGossip(Context context, Peers peers, CommandBus bus, SwarmBook book, Callable<DiskReport> own)
+    DiskSurveys(Context context, Peers peers, CommandBus bus, SwarmBook book, Callable<DiskReport> own)
             throws IOException {
         this.bus = bus;
         this.context = context;
         this.peers = peers;
         this.book = book;
         this.own = own;
+        older = new OlderPeers(context, book);
         heard = new Notes<>(book.models().folder().resolve("disks.json"), Heard[].class);
         for (Heard each : heard.all()) {
             bus.tell(
@@ -134,31 +135,25 @@ final class ModelGossip {
         });
     }
 
-    private Future<Void> exchange(PeerConnection peer, boolean withList) {
+    private Future<Void> exchange(PeerConnection peer, boolean isSecond) {
         if (!peer.has(Feature.MODELS)) {
             if (peer.role() != Role.CLIENT) {
                 tell(peer.id(), DiskReport.NONE);
             }
             return Future.succeededFuture();
         }
-        return context.executeBlocking(() -> news(peer, withList), false)
+        return context.executeBlocking(() -> news(peer, isSecond), false)
                 .compose(question -> peer.ask(StreamKind.MODELS, question, ASK_TIMEOUT))
                 .compose(answer -> context.executeBlocking(() -> take(peer, answer), false))
-                .compose(differs -> differs && !withList ? exchange(peer, true) : Future.<Void>succeededFuture())
+                .compose(differs -> differs && !isSecond
+                        ? bus.ask(Addresses.EXCHANGE_RECORDS, peer.id()).transform(_ -> exchange(peer, true))
+                        : Future.<Void>succeededFuture())
                 .onFailure(failure -> LOG.debug("no models from {}: {}", peer, failure.getMessage()));
     }
 
-    private Frame.Models news(PeerConnection peer, boolean withList) throws Exception {
-        byte[] report = own.call().toBytes(); // First, so that a pull that it lacks is in the list.
-        byte[] list = listFor(peer);
-        return new Frame.Models(
-                Hash256.sha256(list), ByteBuffer.wrap(withList ? list : new byte[0]), ByteBuffer.wrap(report));
-    }
-
-    private byte[] listFor(PeerConnection peer) {
-        ModelList list = book.models().list();
-        return (book.roster().charter().isPrivate() && !peer.id().equals(book.owner()) ? list.withoutTexts() : list)
-                .toBytes();
+    /** The report is made first, so that a pull that it lacks is in the list. */
+    private Frame.Models news(PeerConnection peer, boolean differs) throws Exception {
+        return older.models(peer, own.call(), differs);
     }
 
     /** Returns whether the peer's list still differs. */
@@ -166,9 +161,7 @@ final class ModelGossip {
         if (!(frame instanceof Frame.Models news)) {
             throw new MalformedException("frame " + frame.type() + " tells no models");
         }
-        if (news.list().hasRemaining() && peer.right().includes(ModelList.TO_CHANGE)) {
-            book.models().merge(ModelList.parse(Frame.copy(news.list())));
-        }
+        boolean differs = older.hear(peer, news);
         if (book.roster().member(peer.id()).isPresent()) {
             DiskReport report = DiskReport.parse(Frame.copy(news.disk()));
             tell(peer.id(), report);
@@ -182,6 +175,6 @@ final class ModelGossip {
                                         .encodeToString(new DiskReport(0, 0, report.held(), List.of()).toBytes())));
             }
         }
-        return !news.digest().equals(Hash256.sha256(listFor(peer)));
+        return differs;
     }
 }

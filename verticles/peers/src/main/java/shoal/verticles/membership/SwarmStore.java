@@ -1,0 +1,311 @@
+package shoal.verticles.membership;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Administration;
+import shoal.codec.member.Charter;
+import shoal.codec.member.Ledger;
+import shoal.codec.member.Member;
+import shoal.codec.member.Membership;
+import shoal.codec.member.Roster;
+import shoal.codec.member.Signed;
+import shoal.codec.member.SwarmRecords;
+import shoal.codec.models.ModelList;
+import shoal.codec.people.People;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.identity.Identity;
+
+/**
+ * The swarms of one machine's store: the one that it is in, and those that it has set aside. A change of swarm writes the new records first,
+ * and ends with one rename, so a crash leaves the machine in one of the two. Only {@link #forget} deletes records. All methods block, and
+ * those that change the swarm need a machine that is off.
+ */
+public record SwarmStore(Path path) {
+    /** The folder for the models that an earlier version has kept without their swarm. */
+    private static final String UNKNOWN = "0";
+
+    /** @param book null if the roster is lost */
+    public record Aside(String id, @Nullable SwarmBook book, People people, ModelList models) {}
+
+    /** The one that was entered or changed last comes first. */
+    public List<Aside> aside() throws IOException {
+        String present = SwarmBook.open(path).map(book -> book.folder.id()).orElse("");
+        List<String> ids = Stream.ofNullable(SwarmFolder.all(path).toFile().listFiles(File::isDirectory))
+                .flatMap(Stream::of)
+                .sorted(Comparator.comparingLong(
+                        folder -> -SwarmFile.in(folder.toPath()).toFile().lastModified()))
+                .map(File::getName)
+                .filter(id -> !id.equals(present))
+                .toList();
+        var all = new ArrayList<Aside>();
+        for (String id : ids) {
+            all.add(
+                    SwarmBook.openAside(path, id, 0).orElse(null) instanceof SwarmBook book
+                            ? new Aside(
+                                    id,
+                                    book,
+                                    book.people().value().people(),
+                                    book.models().list())
+                            : new Aside(
+                                    id,
+                                    null,
+                                    People.NONE,
+                                    ModelBook.read(new SwarmFolder(path, id, false).find(SwarmFolder.MODELS))));
+        }
+        return all;
+    }
+
+    /** The present one first. */
+    private List<SwarmBook> books() throws IOException {
+        return Stream.concat(
+                        SwarmBook.open(path).stream(), aside().stream().flatMap(each -> Stream.ofNullable(each.book)))
+                .toList();
+    }
+
+    /** The models of the swarms that this machine has owned before, or whose roster is lost. */
+    public ModelList ownModels() throws IOException {
+        return aside().stream()
+                .filter(each -> each.book == null || each.book.isOwner())
+                .map(Aside::models)
+                .reduce(ModelList.EMPTY, ModelList::merge)
+                .inherited();
+    }
+
+    /** Begins a swarm whose owner is this machine, with its {@link #ownModels}. */
+    public SwarmBook found(Charter charter, String machineName) throws IOException {
+        migrate();
+        ModelList own = ownModels();
+        SwarmBook book = founded(charter, machineName, "");
+        book.models().change(_ -> own);
+        return enter(book);
+    }
+
+    /** Begins a swarm that has the people and the models of the present one, and this machine for its owner. */
+    public SwarmBook foundSuccessor(Charter charter) throws IOException {
+        migrate();
+        SwarmBook old = SwarmBook.open(path).orElseThrow();
+        copyAside(old);
+        SwarmBook book = founded(charter, old.name(), old.folder.id());
+        book.models().change(_ -> book.inheritance());
+        book.people().change(_ -> old.people().all());
+        book.usage().hear(Frame.copy(old.usage().value()), book.self());
+        return enter(book);
+    }
+
+    /** A membership names its signer and no swarm, so those that this key may have signed before begin as ended. */
+    private SwarmBook founded(Charter charter, String machineName, String predecessor) throws IOException {
+        Identity owner = SwarmBook.machineKey(path);
+        Set<Long> ended = books().stream()
+                .filter(book -> book.isOwner() || book.administration().hasActs())
+                .map(SwarmBook::roster)
+                .flatMap(roster ->
+                        Stream.concat(roster.members().stream().map(Member::serial), roster.removed().stream()))
+                .limit(Roster.MAX_SERIALS / 2)
+                .collect(Collectors.toSet());
+        var own = new Membership(new SecureRandom().nextLong(), owner.nodeId(), Right.COORDINATE);
+        var first = new Member(
+                own.serial(), own.machine(), Member.nameOf(machineName), own.right(), false, false, List.of());
+        var known = Administration.of(
+                own.machine(), new SwarmRecords(new Roster(1, charter, List.of(first), ended).sign(owner), List.of()));
+        String id = SwarmFile.idOf(own.machine(), known);
+        return new SwarmBook(
+                new SwarmFolder(path, id, false),
+                new SwarmFile(id, own.machine(), own.sign(owner), known, Ledger.EMPTY, predecessor));
+    }
+
+    /** The swarm that this machine has founded last, if it is in none now, and was not removed from that one. */
+    public Optional<SwarmBook> resumable() throws IOException {
+        return SwarmBook.open(path).isPresent()
+                ? Optional.empty()
+                : books().stream().filter(SwarmBook::isOwner).findFirst().filter(SwarmBook::isAdministrator);
+    }
+
+    /** Goes on with the {@link #resumable} swarm. The models that {@code up} has linked for it count as pulled, since their links are gone. */
+    public void resume(SwarmBook own) throws IOException {
+        own.models().change(ModelList::inherited);
+        new Administrator(own).amend(Charter::withoutModels);
+        enter(own);
+    }
+
+    /**
+     * Keeps what an administrator has answered to its invitation. Of a swarm that this machine knows, only the membership is replaced.
+     *
+     * @throws MalformedException unless the answer admits this machine
+     */
+    public SwarmBook admitted(NodeId inviter, Frame.Admitted answer) throws IOException {
+        migrate();
+        SwarmRecords told = SwarmRecords.parse(answer.roster().signed());
+        NodeId owner = told.roster().signer();
+        Administration theirs = Administration.of(owner, told);
+        Signed signed = Signed.parse(answer.membership());
+        Membership membership = Membership.open(signed, inviter);
+        if (theirs.rightOf(membership, inviter).isEmpty()) {
+            throw new MalformedException("the machine that made the invitation may not admit members");
+        }
+        String id = SwarmFile.idOf(owner, theirs);
+        List<SwarmBook> books = books();
+        SwarmFile held = books.stream()
+                .map(SwarmBook::file)
+                .filter(file ->
+                        SwarmFile.idOf(file.owner(), file.administration()).equals(id))
+                .findFirst()
+                .orElse(new SwarmFile(id, owner, signed, theirs, Ledger.EMPTY, predecessor(books, owner)));
+        boolean isSame = held.membership().content().equals(signed.content());
+        var book = new SwarmBook(
+                new SwarmFolder(path, held.id(), false),
+                new SwarmFile(
+                        held.id(),
+                        owner,
+                        signed,
+                        held.administration().hear(told, inviter, membership.machine()),
+                        isSame ? held.ledger() : Ledger.EMPTY,
+                        held.predecessor()));
+        if (book.right() == Right.GUEST) {
+            throw new IOException(
+                    "this machine, or the one that made the invitation, has been removed from the swarm. Ask an administrator for another: shoal invite");
+        }
+        SwarmBook entered = enter(book);
+        entered.hearTime(answer.roster().epochSeconds(), new Party(inviter, Right.COORDINATE));
+        return entered;
+    }
+
+    /** A fellow member's new swarm is most likely a successor. If it is none, its machines take no record of that name. */
+    private static String predecessor(List<SwarmBook> books, NodeId founder) {
+        return books.stream()
+                .filter(book -> !book.owner().equals(founder)
+                        && book.roster().member(founder).isPresent())
+                .map(book -> book.folder.id())
+                .findFirst()
+                .orElse("");
+    }
+
+    private SwarmBook enter(SwarmBook next) throws IOException {
+        Path aside = SwarmFile.in(Files.createDirectories(next.folder()));
+        if (SwarmBook.open(path).orElse(null) instanceof SwarmBook present) {
+            copyAside(present);
+        }
+        next.file().write(SwarmFile.in(path));
+        Files.deleteIfExists(aside);
+        return SwarmBook.open(path).orElseThrow();
+    }
+
+    private static void copyAside(SwarmBook present) throws IOException {
+        present.file().write(SwarmFile.in(Files.createDirectories(present.folder())));
+    }
+
+    /** A command and its machine may both do it. */
+    void setAside(String id) throws IOException {
+        if (SwarmBook.open(path).orElse(null) instanceof SwarmBook present
+                && present.folder.id().equals(id)) {
+            migrate(present);
+            try {
+                AtomicFile.move(SwarmFile.in(path), SwarmFile.in(present.folder()));
+            } catch (NoSuchFileException moved) {
+                // The other one was first.
+            }
+        }
+    }
+
+    /** The roster goes last, since a list without one counts as this machine's own. */
+    public void forget(Aside swarm) throws IOException {
+        Path folder = SwarmFolder.all(path).resolve(swarm.id);
+        try (Stream<Path> files = Files.list(folder)) {
+            for (Path file : files.sorted(Comparator.comparing(SwarmFile.in(folder)::equals))
+                    .toList()) {
+                Files.delete(file);
+            }
+        }
+        Files.delete(folder);
+    }
+
+    /** Moves the records of an earlier version into their swarm's folder. Every step may be repeated. */
+    public void migrate() throws IOException {
+        if (SwarmBook.open(path).orElse(null) instanceof SwarmBook present) {
+            migrate(present);
+        }
+        var unknown = new SwarmFolder(path, UNKNOWN, false);
+        for (String name : List.of("list", "left-behind", "brought")) {
+            Path former = path.resolve("models").resolve(name);
+            if (Files.exists(former)) {
+                unknown.write(
+                        SwarmFolder.MODELS,
+                        ModelBook.read(List.of(former))
+                                .merge(ModelBook.read(unknown.find(SwarmFolder.MODELS)))
+                                .toBytes());
+                Files.delete(former);
+            }
+        }
+    }
+
+    private void migrate(SwarmBook present) throws IOException {
+        Files.createDirectories(present.folder());
+        for (Map.Entry<String, String> each : SwarmFolder.FORMER_PLACES.entrySet()) {
+            Path former = path.resolve(each.getValue());
+            Path place = present.folder().resolve(each.getKey());
+            if (Files.notExists(former)) {
+                continue;
+            }
+            if (each.getKey().equals(SwarmFolder.PEOPLE)) {
+                present.people().migrate();
+            } else if (Files.notExists(place)) {
+                AtomicFile.move(former, place);
+            } else {
+                // An earlier version has run here again. Only its list can have something that a user has made.
+                present.models().change(both -> both);
+                Files.delete(former);
+            }
+        }
+    }
+
+    /**
+     * Gives an owner's machine of an earlier version the key of its rendezvous, which members and invitations know. The store opens
+     * after each of the two steps, so a crash between them loses nothing.
+     */
+    public void takeOwnersKey() throws IOException {
+        SwarmBook book = SwarmBook.open(path).filter(SwarmBook::isOwner).orElse(null);
+        if (book == null || SwarmBook.machineKey(path).nodeId().equals(book.owner())) {
+            return;
+        }
+        Identity key = Files.exists(SwarmBook.rendezvousKey(path))
+                ? Identity.loadOrCreate(SwarmBook.rendezvousKey(path))
+                : null;
+        if (key == null || !key.nodeId().equals(book.owner())) {
+            throw new IOException(
+                    SwarmBook.rendezvousKey(path) + " is not the key of the swarm's owner. Restore it, or delete "
+                            + SwarmFile.in(path) + " and start the swarm anew.");
+        }
+        var own = new Membership(book.roster().owner().serial(), book.owner(), Right.COORDINATE);
+        new SwarmFile(
+                        book.folder.id(),
+                        book.owner(),
+                        own.sign(key),
+                        book.administration()
+                                .withRoster(
+                                        book.roster().withOwnerAt(book.owner()).sign(key)),
+                        book.rosters.ledger(),
+                        "")
+                .write(SwarmFile.in(path));
+        Files.move(
+                SwarmBook.rendezvousKey(path),
+                SwarmBook.files(path).resolve("identity.pem"),
+                StandardCopyOption.ATOMIC_MOVE);
+    }
+}

@@ -1,0 +1,122 @@
+package shoal.verticles.membership;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import shoal.codec.base.Hash256;
+import shoal.codec.member.Act;
+import shoal.codec.member.Administration;
+import shoal.codec.member.Charter;
+import shoal.codec.member.Member;
+import shoal.codec.member.Membership;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.people.Person;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Right;
+
+/** Real keys and stores, whose records meet without a network. */
+final class Books {
+    static final Charter CHARTER = new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0);
+
+    private Books() {}
+
+    static SwarmBook found(Path store) throws IOException {
+        return new SwarmStore(store).found(CHARTER, store.getFileName().toString());
+    }
+
+    /** What the inviter answers to the machine of that store. */
+    static Frame.Admitted admit(SwarmBook inviter, Path store, long serial) throws IOException {
+        var member = new Member(
+                serial,
+                SwarmBook.machineKey(store).nodeId(),
+                store.getFileName().toString(),
+                Right.COMPUTE,
+                false,
+                false,
+                List.of());
+        Administration known = inviter.administration();
+        inviter.rosters.decide(
+                known.hasActs()
+                        ? known.act(new Act.Admit(member), inviter.key())
+                        : known.withRoster(known.signedRoster().with(member).sign(inviter.key())),
+                inviter.rosters.ledger());
+        return new Frame.Admitted(
+                new Membership(serial, member.id(), Right.COMPUTE)
+                        .sign(inviter.key())
+                        .toBytes(),
+                inviter.news());
+    }
+
+    static SwarmBook join(SwarmBook inviter, Path store, long serial) throws IOException {
+        SwarmBook joined = new SwarmStore(store).admitted(inviter.machine(), admit(inviter, store, serial));
+        meet(joined, inviter);
+        return joined;
+    }
+
+    static void appoint(SwarmBook owner, SwarmBook member) throws IOException {
+        Administration known = owner.administration();
+        owner.rosters.decide(
+                known.act(
+                        known.appointment(
+                                known.roster().member(member.machine()).orElseThrow()),
+                        owner.key()),
+                owner.rosters.ledger());
+        meet(member, owner);
+    }
+
+    /** The four messages of one exchange. */
+    static void meet(SwarmBook asker, SwarmBook other) {
+        RecordNews news = new RecordExchange(null, asker).news(other.self(), Map.of());
+        for (SwarmBook reader : List.of(other, asker, other, asker)) {
+            news = new RecordExchange(null, reader)
+                    .answer((reader == other ? asker : other).self(), RecordNews.of(news.toFrame()));
+        }
+    }
+
+    static String addPerson(SwarmBook administrator, String name) throws IOException {
+        return new PeopleKeys(administrator.people())
+                .add(name, PeopleKeys.Rights.UNCHANGED, "", true)
+                .secret();
+    }
+
+    static void addModel(SwarmBook book, String name) throws IOException {
+        var files = new ModelFiles(
+                new Frame.FileEntry(Hash256.ZERO, Hash256.ZERO, "m.gguf", 1),
+                null,
+                new ModelFiles.Facts("llama", "", 1, 1, 1, "", List.of()),
+                List.of(),
+                List.of());
+        book.models().put(ModelEntry.of(name, book.models().stampFor(name), name, ModelPreset.NONE, files));
+    }
+
+    static void removeModel(SwarmBook book, String name) throws IOException {
+        book.models().put(ModelEntry.tombstone(name, book.models().stampFor(name), ModelEntry.State.REMOVED));
+    }
+
+    /** The names of the people and of the models. */
+    static String contents(SwarmBook book) {
+        return Stream.concat(
+                        book.people().all().persons().values().stream().map(Person::name),
+                        book.models().list().listed().stream().map(ModelEntry::name))
+                .sorted()
+                .collect(Collectors.joining(" "));
+    }
+
+    /** A backup of the store, beside it. */
+    static SwarmBook copy(SwarmBook book) throws IOException {
+        Path copy = Files.createTempDirectory(book.store().getParent(), "copy");
+        try (Stream<Path> all = Files.walk(book.store())) {
+            for (Path each : all.skip(1).toList()) {
+                Files.copy(each, copy.resolve(book.store().relativize(each)), StandardCopyOption.COPY_ATTRIBUTES);
+            }
+        }
+        return SwarmBook.open(copy).orElseThrow();
+    }
+}
