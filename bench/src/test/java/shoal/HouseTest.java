@@ -443,9 +443,18 @@ class HouseTest {
         may("verticles.api.entrance", "verticles.driver");
         may("verticles.order", "codec.base", "codec.wire", "verticles.peer");
         for (String user : List.of(
-                "bus", "membership", "forecast", "api.entrance", "api.page", "machine", "cli.machine", "cli.swarm")) {
+                "bus",
+                "membership",
+                "forecast",
+                "api.entrance",
+                "api.page",
+                "models",
+                "machine",
+                "cli.machine",
+                "cli.swarm")) {
             may("verticles." + user, "verticles.order");
         }
+        may("verticles.api.http", "verticles.torrent.tcp");
         may("verticles.disk", "codec.base");
         for (String user : List.of(
                 "cli.files",

@@ -42,7 +42,7 @@ const [download] = await Promise.all([
 const root = `${homedir()}/root.crt`;
 await download.saveAs(root);
 assert.equal(new X509Certificate(readFileSync(root)).fingerprint256, fingerprint);
-assert.equal(await first.page.locator("#fingerprint").innerText(), fingerprint);
+assert.ok(!(await first.page.locator("main").innerText()).includes(fingerprint), "the page does not vouch for itself");
 const writer = await first.browser.newPage();
 await writer.setContent("<h1>Our cat</h1><p>The name of our cat is Biscuit. She sleeps in the laundry basket.</p>");
 const pdf = await writer.pdf();

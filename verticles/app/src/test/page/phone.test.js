@@ -91,6 +91,22 @@ async function importFile(content) {
   return page.locator("#menu-status", { hasText: /^(Imported|f.json)/ }).textContent();
 }
 
+test("the page keeps the address of a machine that is off, and drops that of a removed one", async () => {
+  await store({ "shoal.origins": '["http://removed.test"]' });
+  desk.answers["/v1/shoal/origins"] = { origins: [desk.origin], members: [desk.origin, attic.origin] };
+  await open();
+  const expected = JSON.stringify([desk.origin, attic.origin]);
+  await page.waitForFunction((all) => localStorage.getItem("shoal.origins") === all, expected);
+});
+
+test("a proxy's limit is not taken for a machine that is gone", async () => {
+  desk.answers["/v1/shoal/documents"] = 413;
+  await open();
+  const pdf = { name: "a.pdf", mimeType: "application/pdf", buffer: Buffer.from("%PDF-1.4") };
+  await page.locator("input[type=file]:not(#import-file)").first().setInputFiles(pdf);
+  await page.getByText("too large for the proxy").first().waitFor();
+});
+
 for (const [fault, strike] of Object.entries({
   "is killed": () => desk.kill(),
   "loses its power": () => Object.assign(desk, { hasPower: false }),

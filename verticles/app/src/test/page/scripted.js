@@ -68,7 +68,7 @@ export class Machine {
   isStranger = false;
   /** @type {{method?: string, url?: string, headers: IncomingMessage["headers"]}[]} */
   requests = [];
-  /** @type {Record<string, object | string | Promise<object | string>>} The answers by path, before the page's files. */
+  /** @type {Record<string, object | string | number | Promise<object | string>>} The answers by path, before the page's files. A number is a proxy's status. */
   answers = {
     "/v1/models": { data: [{ id: "m", ready: true, capabilities: [], context_length: 100 }] },
     "/v1/shoal/me": { name: "Anna", may_manage: false, daily_tokens: 0, tokens_today: 0 },
@@ -122,6 +122,7 @@ export class Machine {
     }
     const file = this.#files + ({ "/": "/index.html", "/join": "/join.html" }[path] ?? path.replace(/^\/page/, ""));
     const answer = (await this.answers[path]) ?? (existsSync(file) ? readFileSync(file) : undefined);
+    if (typeof answer === "number") return response.writeHead(answer).end("<html>A proxy says no.</html>");
     if (!answer) return response.writeHead(404).end('{"error": {"message": "no such route"}}');
     response.setHeader("Content-Type", TYPES[extname(file)] ?? "application/json");
     response.end(typeof answer === "string" || answer instanceof Buffer ? answer : JSON.stringify(answer));

@@ -49,11 +49,25 @@ export async function request(path, bearer, signal, body, method = body ? "POST"
     body: JSON.stringify(body),
     signal: AbortSignal.any(signal ? [signal, line.signal] : [line.signal]),
   });
-  // An error that is no JSON is a proxy's, and counts as no answer.
-  const error = response.ok ? undefined : (await response.json()).error;
+  const error = response.ok ? undefined : await errorOf(response);
   heard();
   if (error) throw new Refusal(error, response.status);
   return response;
+}
+
+/**
+ * An error that is no JSON is a proxy's. From 500 on it says that Shoal is gone, and counts as no answer.
+ * @param {Response} response
+ */
+async function errorOf(response) {
+  try {
+    return (await response.json()).error;
+  } catch (failure) {
+    if (response.status >= 500 || !(failure instanceof SyntaxError)) throw failure;
+    return response.status === 413
+      ? "that is too large for the proxy in front of Shoal. Send less, or have its limit raised"
+      : `the proxy in front of Shoal has refused that, with status ${response.status}`;
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
 // The page behind a person's link. It never sends the ticket: it only finds the address at which to use it.
 
 import { deviceName } from "./device.js";
-import { byId, element } from "./dom.js";
+import { byId } from "./dom.js";
 
 const PROBE_MILLIS = 4000;
 const PAUSE_MILLIS = 1500;
@@ -31,18 +31,14 @@ const works = (origin) =>
     () => false,
   );
 
-/**
- * @param {string} secure
- * @param {string} fingerprint
- */
-function showSteps(secure, fingerprint) {
+/** @param {string} secure */
+function showSteps(secure) {
   const isDesktopFirefox = /Firefox/.test(navigator.userAgent) && !/Android/.test(navigator.userAgent);
   const kind = isDesktopFirefox ? "Firefox" : deviceName().split(" ")[0];
   const own = document.querySelector(`[data-for~="${kind}"]`);
   own?.toggleAttribute("open", true);
   own?.parentElement?.prepend(own);
   byId("name", HTMLElement).textContent = new URL(secure).hostname;
-  byId("fingerprint", HTMLElement).append(...fingerprint.split(/(?<=:)/).flatMap((pair) => [pair, element("wbr")]));
   byId("steps", HTMLElement).hidden = false;
 }
 
@@ -53,7 +49,7 @@ pointPlain();
 
 const { secure, fingerprint } = await entrance();
 if (secure && !(await works(secure))) {
-  if (fingerprint) showSteps(secure, fingerprint);
+  if (fingerprint) showSteps(secure);
   status.textContent = fingerprint
     ? "This page goes on by itself once the certificate is installed."
     : `This device cannot reach ${secure} yet. If that needs a VPN, switch it on. This page goes on by itself.`;

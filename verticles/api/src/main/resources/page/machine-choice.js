@@ -49,9 +49,9 @@ export const unlessAborted = (promise, signal) =>
     promise.then(resolve, reject);
   });
 
-/** @param {string[]} named by the swarm. Those that are off now stay known for a while, since they may return first. */
+/** @param {string[]} named by the swarm now. Any other may be a removed machine, and must get no key. */
 export function remember(named) {
-  origins = [...new Set([...named, ...origins])].slice(0, named.length + 4);
+  origins = [...new Set(named)];
   save("origins", JSON.stringify(origins));
 }
 

@@ -8,7 +8,8 @@ import { qrCode } from "./qr.js";
 
 /**
  * @typedef {{name: string, role: string, online: boolean}} Member
- * @typedef {{machine: string, may_invite: boolean, invites_here: boolean, members: Member[]}} Roster
+ * @typedef {{model: string, machines: {machine: string, percent: number}[], whole: boolean, lost_with: string[]}} Copies
+ * @typedef {{machine: string, may_invite: boolean, invites_here: boolean, members: Member[], copies?: Copies[]}} Roster
  * @typedef {{code: string, qr: string[], local_only: boolean}} Invitation
  */
 
@@ -55,9 +56,29 @@ function show(roster) {
         { "data-online": String(online) },
         element("b", { class: "dot" }, name),
         element("small", {}, dotted(role, name === roster.machine ? "this one" : online ? "online" : "off")),
+        ...holdings(roster, name, role).map((line) => element("small", { class: "holding" }, line)),
       ),
     ),
   );
+}
+
+/**
+ * What the swarm would lose with a machine, and how far a standby's copies are.
+ * @param {Roster} roster
+ * @param {string} name
+ * @param {string} role
+ */
+function holdings({ members, copies = [] }, name, role) {
+  if (members.length < 2 || !copies.length) return [];
+  const lost = copies.filter(({ lost_with }) => lost_with.includes(name)).map(({ model }) => model);
+  const partial = copies.flatMap(({ model, machines }) => {
+    const percent = machines.find(({ machine }) => machine === name)?.percent ?? 0;
+    return role === "standby" && percent < 100 ? [`${percent}\u00a0% of ${model}`] : [];
+  });
+  return [
+    ...(partial.length ? [`Has ${partial.join(", ")}.`] : []),
+    lost.length ? `Without it the swarm loses ${lost.join(", ")}.` : "No model depends on it.",
+  ];
 }
 
 /** @param {Invitation} invitation */

@@ -49,9 +49,9 @@ export function followPerson(onChange) {
     isTyped = false;
     show();
     if (me?.may_manage !== before) onChange();
-    /** @type {{origins: string[]} | undefined} */
+    /** @type {{origins: string[], members?: string[]} | undefined} */
     const named = isPersonal() ? await lookUp("v1/shoal/origins") : undefined;
-    if (named) remember(named.origins);
+    if (named) remember([...named.origins, ...(named.members ?? [])]);
   });
   keyNews.addEventListener("change", () => {
     me = undefined;

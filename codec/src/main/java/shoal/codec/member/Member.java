@@ -29,7 +29,7 @@ public record Member(
     public static final int MAX_NAME_BYTES = Frame.Redeem.MAX_NAME_BYTES;
 
     /** A name has at most this many code points, which leaves room for a numeric suffix. */
-    private static final int MAX_NAME_LENGTH = 30;
+    public static final int MAX_NAME_LENGTH = 30;
 
     public Member {
         requireName(name);
@@ -38,11 +38,20 @@ public record Member(
 
     /** Turns typed text into a name: short, and without terminal control characters. */
     public static String nameOf(String typed) {
-        String visible = typed.replaceAll("[\\p{C}\\p{Z}]+", " ").strip();
+        String visible = visible(typed);
         int length = Math.min(MAX_NAME_LENGTH, visible.codePointCount(0, visible.length()));
         return visible.isEmpty()
                 ? "machine"
                 : visible.substring(0, visible.offsetByCodePoints(0, length)).strip();
+    }
+
+    /** Whether {@link #nameOf} drops the end of this text. */
+    public static boolean isCutShort(String typed) {
+        return visible(typed).codePoints().count() > MAX_NAME_LENGTH;
+    }
+
+    private static String visible(String typed) {
+        return typed.replaceAll("[\\p{C}\\p{Z}]+", " ").strip();
     }
 
     /** @throws IllegalArgumentException unless it is fit to print */

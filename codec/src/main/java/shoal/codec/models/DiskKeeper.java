@@ -43,6 +43,9 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
         /** @param doubts whether pieces may have been lost, or the machine's duties have changed */
         record Stirred(boolean doubts) implements Input {}
 
+        /** A file has changed or gone. If {@code up} has named it, the list follows it, as at a start. */
+        record Changed() implements Input {}
+
         /** Someone waits for the next turn. */
         record Hurry() implements Input {}
 
@@ -143,6 +146,7 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
                 attempts = 0;
                 retry(nowNanos);
             }
+            case Input.Changed() -> described.clear();
             case Input.Hurry() -> dueNanos = nowNanos;
             case Input.Looked disk -> plan(disk, nowNanos);
             case Input.Worked(Set<Chore> undone) -> worked(undone, nowNanos);

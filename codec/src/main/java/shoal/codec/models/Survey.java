@@ -3,11 +3,16 @@ package shoal.codec.models;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
+import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Right;
 
 /** What the members have said of their disks, in the roster's order, and what follows from it. */
@@ -15,7 +20,19 @@ public record Survey(ModelList list, List<Seen> machines) {
     public static final String LOST =
             "its files were changed, moved or deleted, or their machine has left the swarm. Pull it again.";
 
-    public record Seen(Member member, boolean isOn, DiskReport report) {}
+    public record Seen(Member member, boolean isOn, DiskReport report) {
+        /** How much of these files it has. It is rounded down, so only a whole copy has 100. */
+        public int percentOf(ModelFiles files) {
+            long held = files.all().stream()
+                    .mapToLong(file -> report.of(file.piecesRoot())
+                            .map(each -> file.size()
+                                    * each.pieces().count()
+                                    / each.pieces().size())
+                            .orElse(0L))
+                    .sum();
+            return (int) (100 * held / Math.max(1, files.size()));
+        }
+    }
 
     public record Running(Seen machine, DiskReport.Pull pull) {}
 
@@ -97,17 +114,87 @@ public record Survey(ModelList list, List<Seen> machines) {
         for (Seen seen : machines) {
             String trouble =
                     seen.report.of(files.root()).map(DiskReport.Held::trouble).orElse("");
-            if (seen.isOn && !trouble.isEmpty()) {
+            if (seen.isOn && !trouble.isEmpty() && hasHashTree(files)) {
                 return new Standing(
                         State.FAILED, seen.member.name() + " cannot get its share: " + trouble, 0, size, List.of());
             }
         }
-        return owed > 0
+        return owed > 0 && hasHashTree(files)
                 ? new Standing(State.PULLING, whySharesTakeTime(files), Math.max(0, size - owed), size, List.of())
                 : new Standing(State.INCOMPLETE, LOST, 0, size, List.of());
     }
 
-    /** Whether no machine can get these files, whichever are started. */
+    private Stream<DiskReport.Held> heldNow(Hash256 root) {
+        return machines.stream().filter(Seen::isOn).flatMap(seen -> seen.report.of(root).stream());
+    }
+
+    /** The tree comes with any part of the weights. Without it no piece from the hub could be checked. */
+    private boolean hasHashTree(ModelFiles files) {
+        return heldNow(files.root())
+                .anyMatch(held -> held.pieces().size() > 1
+                        || held.pieces().isFull()
+                        || held.bytes() + held.linkedBytes() > 0
+                        || files.origins().isEmpty());
+    }
+
+    /**
+     * A projector is left out, since a model loads without it.
+     *
+     * @param unused the pieces of the weights that no layer reads, as far as they are known
+     * @param hubTrouble is asked only if it decides: why the hub cannot give the weights, or an empty text
+     */
+    public Supply supply(ModelFiles files, Bitfield unused, Supplier<String> hubTrouble) {
+        List<DiskReport> on = Stream.concat(
+                        machines.stream().filter(Seen::isOn).map(Seen::report),
+                        Stream.of(new DiskReport(
+                                0, 0, List.of(new DiskReport.Held(files.root(), unused, 0, 0, 0, 0, "")), List.of())))
+                .toList();
+        boolean hasOverlays = files.overlays().all().stream().allMatch(file -> DiskReport.cover(on, file.piecesRoot()));
+        // Shoal 0.2 does not tell what it has.
+        if (hasOverlays && DiskReport.cover(on, files.root()) || on.contains(DiskReport.NONE)) {
+            return Supply.AT_HAND;
+        }
+        if (heldNow(files.root())
+                .anyMatch(held -> held.owedBytes() > 0
+                        && (files.origins().isEmpty()
+                                || held.bytes() + held.linkedBytes()
+                                        >= files.weights().size()))) {
+            return new Supply(Supply.Kind.COMING, "its file is being checked");
+        }
+        Standing now = standing(files);
+        Supply.Kind kind = now.missing.isEmpty() ? Supply.Kind.LOST : Supply.Kind.AWAY;
+        if (!hasOverlays || !hasHashTree(files) || files.webSeed() == null && now.state != State.PULLING) {
+            return new Supply(kind, now.state == State.PULLING ? LOST : now.reason);
+        }
+        String trouble = hubTrouble.get();
+        return trouble.isEmpty()
+                ? new Supply(Supply.Kind.COMING, "its layers come from the hub")
+                : new Supply(
+                        kind,
+                        (now.state == State.PULLING ? "its machines lack a part of it." : now.reason)
+                                + " The hub cannot help: " + trouble);
+    }
+
+    /** The members without any one of which the others would lack a part of these files. A machine that is off counts with its last report. */
+    public List<Member> lastHolders(ModelFiles files) {
+        return machines.stream()
+                .filter(lost -> isWhole(files, _ -> true) && !isWhole(files, other -> !other.equals(lost)))
+                .map(Seen::member)
+                .toList();
+    }
+
+    /** Whether these members have all of the files among them, on or off. One that has never told is taken to have the model that it keeps. */
+    public boolean isWhole(ModelFiles files, Predicate<Seen> among) {
+        List<Seen> chosen = machines.stream().filter(among).toList();
+        List<DiskReport> reports = chosen.stream().map(Seen::report).toList();
+        return files.all().stream().allMatch(file -> DiskReport.cover(reports, file.piecesRoot()))
+                || chosen.stream()
+                        .anyMatch(seen -> seen.report.of(files.root()).isEmpty()
+                                && files.keepers().equals(List.of(seen.member.id())));
+    }
+
+    /** @deprecated {@link #supply} also knows of the hub, and of machines that are off. */
+    @Deprecated
     public boolean isLost(ModelFiles files) {
         Standing now = standing(files);
         return files.origins().isEmpty()

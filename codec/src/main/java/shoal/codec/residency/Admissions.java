@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.Supply;
 
 /** The requests of this machine's clients. Each waits until its model is ready, and then holds it in memory until it is over. */
 final class Admissions {
@@ -20,6 +21,7 @@ final class Admissions {
     /** The next steward has noticed the loss of the last one by then. */
     private static final long TAKE_OVER_NANOS = Duration.ofSeconds(10).toNanos();
 
+    final FileWatch files;
     private final NodeId self;
     private final LastUses uses;
     private final Consumer<ResidencyEffect> effects;
@@ -37,6 +39,10 @@ final class Admissions {
     private final Map<String, Long> unheardSinceNanos = new HashMap<>();
 
     private boolean wasOrphan;
+    private boolean watchesFiles;
+
+    /** Until then no steward has been lost, and so none is about to take over. */
+    private boolean hasMetCoordinator;
 
     /** When a steward was last within reach. */
     private long ledNanos;
@@ -45,7 +51,8 @@ final class Admissions {
         final ResidencyInput.Acquire wish;
         final long sinceNanos;
 
-        @Nullable NodeId at;
+        @Nullable
+        NodeId at;
 
         String told = "";
 
@@ -62,6 +69,11 @@ final class Admissions {
         this.self = self;
         this.uses = uses;
         this.effects = effects;
+        files = new FileWatch(effects);
+    }
+
+    void watchFiles() {
+        watchesFiles = true;
     }
 
     void add(ResidencyInput.Acquire wish, long nowNanos) {
@@ -126,9 +138,10 @@ final class Admissions {
         plan.values().forEach(load -> observe(load, plan, swarm, nowNanos));
         ledNanos = isOrphan && wasOrphan ? ledNanos : nowNanos;
         wasOrphan = isOrphan;
-        boolean isAbandoned = nowNanos - ledNanos >= TAKE_OVER_NANOS;
+        hasMetCoordinator |= swarm.coordinators().stream().anyMatch(swarm.reports()::containsKey);
+        boolean isAbandoned = isOrphan && !hasMetCoordinator || nowNanos - ledNanos >= TAKE_OVER_NANOS;
         var added = new HashMap<NodeId, Integer>();
-        boolean changed = false;
+        boolean changed = watchesFiles && endVainWaits(plan, swarm, nowNanos);
         for (Hold hold : holds.values().stream().filter(each -> each.at == null).toList()) {
             String file = hold.wish.file();
             Load load = plan.get(file);
@@ -137,8 +150,11 @@ final class Admissions {
                 refuse(hold, "the model " + file + " has been removed");
             } else if (load != null
                     && !load.leaving()
+                    && !files.holdsBack(file, nowNanos)
                     && load.edition().equals(model.edition())
-                    && (proven.contains(file) || isReady(load, swarm, nowNanos) || hasGivenUp(hold, nowNanos))) {
+                    && (proven.contains(file)
+                            || isReady(load, swarm, nowNanos)
+                            || hasGivenUp(hold, swarm.foremost(load), nowNanos))) {
                 List<NodeId> serving = swarm.serving(load);
                 NodeId at = serving.isEmpty()
                         ? self
@@ -153,7 +169,10 @@ final class Admissions {
                         at,
                         !serving.isEmpty()
                                 && swarm.runners(load).values().stream().anyMatch(Runner::replica));
-            } else if (isOrphan && model.pinned() || isAbandoned && model.kept()) {
+            } else if (isOrphan && model.pinned()
+                    || isAbandoned
+                            && model.kept()
+                            && (hasMetCoordinator || nowNanos - hold.sinceNanos >= PATIENCE_NANOS)) {
                 admit(hold, self, false); // An older coordinator may serve it.
             } else if (isAbandoned && nowNanos - hold.sinceNanos >= PATIENCE_NANOS) {
                 refuse(
@@ -173,6 +192,31 @@ final class Admissions {
             changed = true;
         }
         return changed;
+    }
+
+    private boolean endVainWaits(Map<String, Load> plan, SwarmReports swarm, long nowNanos) {
+        files.review(
+                holds.values().stream().map(hold -> hold.wish.file()).collect(Collectors.toSet()),
+                plan.values().stream()
+                        .filter(load -> hasPipeline(load, swarm))
+                        .map(Load::file)
+                        .collect(Collectors.toSet()),
+                plan.keySet(),
+                nowNanos);
+        List<Hold> vain = holds.values().stream()
+                .filter(hold -> files.isInVain(hold.wish.file(), hold.at != null, nowNanos))
+                .toList();
+        vain.forEach(hold -> refuse(hold, files.supplyOf(hold.wish.file()).refusalOf(swarm.name(hold.wish.file()))));
+        return !vain.isEmpty();
+    }
+
+    /** A coordinator stays ready for requests while it replaces its pipeline, so only its card tells. */
+    private static boolean hasPipeline(Load load, SwarmReports swarm) {
+        return hasUnheardLeader(load, swarm)
+                || swarm.runners(load).values().stream()
+                        .anyMatch(runner -> runner.card() instanceof CoordinatorCard card
+                                ? card.isReady()
+                                : runner.state() == Runner.State.READY);
     }
 
     /** Tells the requests that still wait why, if that is news. */
@@ -229,7 +273,14 @@ final class Admissions {
     }
 
     /** The coordinator then tells the cause. It tries again each second, so the spells between its attempts add up. */
-    private boolean hasGivenUp(Hold hold, long nowNanos) {
+    private boolean hasGivenUp(Hold hold, Runner runner, long nowNanos) {
+        // A file that has just been put back is found at the next attempt after its check.
+        if (watchesFiles
+                && runner.state() == Runner.State.NOT_FOUND
+                && (nowNanos - hold.sinceNanos < PATIENCE_NANOS
+                        || files.supplyOf(hold.wish.file()).kind() == Supply.Kind.COMING)) {
+            return false;
+        }
         return stuckSinceNanos.get(hold.wish.file()) instanceof Long since
                 && hold.stuckNanos + nowNanos - since >= PATIENCE_NANOS;
     }
@@ -247,7 +298,7 @@ final class Admissions {
         effects.accept(new ResidencyEffect.Refuse(hold.wish.request(), why));
     }
 
-    static String reason(String file, Map<String, Load> plan, SwarmReports swarm) {
+    String reason(String file, Map<String, Load> plan, SwarmReports swarm) {
         Load load = plan.get(file);
         String name = swarm.name(file);
         if (load != null && load.leaving()) {
@@ -255,6 +306,11 @@ final class Admissions {
         }
         Runner.State state = load == null ? null : swarm.foremost(load).state();
         String why = load == null ? "" : swarm.foremost(load).why();
+        Supply supply = files.supplyOf(file);
+        if (supply.kind() != Supply.Kind.AT_HAND && supply.kind() != Supply.Kind.COMING) {
+            return name + " waits for its files: " + supply.why().replaceFirst("\\.$", "");
+        }
+        why = why.isEmpty() ? supply.why() : why;
         if (state == Runner.State.STUCK || state == Runner.State.NOT_FOUND) {
             return name + " cannot be loaded at present" + (why.isEmpty() ? "; shoal status says why" : ": " + why);
         }

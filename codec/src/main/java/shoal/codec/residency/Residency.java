@@ -14,6 +14,7 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
+import shoal.codec.models.Supply;
 
 /**
  * Keeps one process's {@link SwarmPicture}, and takes its part in loading on demand. Machines exchange {@link Report}s. The first coordinator of the roster that answers
@@ -72,6 +73,12 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         runners = new OwnRunners(self, effects::add);
     }
 
+    /** Refuses the requests whose files cannot come. The driver must then answer {@link ResidencyEffect.AskSupply}. */
+    public Residency watchingFiles() {
+        admissions.watchFiles();
+        return this;
+    }
+
     /** The machine gives so much to models from now on. The others hear of it after the next input. */
     public void offer(long bytes) {
         memoryBytes = bytes;
@@ -123,7 +130,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     }
 
     private ModelState state(String file, SwarmReports swarm, long nowNanos) {
-        String reason = Admissions.reason(file, plan, swarm);
+        String reason = admissions.reason(file, plan, swarm);
         if (!(plan.get(file) instanceof Load load)) {
             return new ModelState(file, ModelState.Phase.WAITING, reason, null, 0, List.of(), List.of());
         }
@@ -207,6 +214,8 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             case ResidencyInput.Disk own when own.machine().equals(self) -> disk = own.report();
             case ResidencyInput.Disk other -> neighbours.told(other);
             case ResidencyInput.Look(boolean confirms) -> look(confirms, nowNanos);
+            case ResidencyInput.Supplied(String file, Supply supply) ->
+                admissions.files.supplied(file, supply, nowNanos);
             case ResidencyInput.Tick() -> {}
         }
         return input instanceof ResidencyInput.Swarm

@@ -45,5 +45,9 @@ public sealed interface ResidencyEffect {
 
     record Wait(long request, String why) implements ResidencyEffect {}
 
+    /** Find out whether that model's files can come, and tell it by {@link ResidencyInput.Supplied}. */
+    record AskSupply(String file) implements ResidencyEffect {}
+
+    /** A {@linkplain Residency#watchingFiles watched} request can be refused after its admission too. */
     record Refuse(long request, String why) implements ResidencyEffect {}
 }

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Set;
 import shoal.codec.base.NodeId;
 import shoal.codec.models.DiskReport;
+import shoal.codec.models.Supply;
 
 /** What can happen to a {@link Residency}. */
 public sealed interface ResidencyInput
@@ -21,6 +22,7 @@ public sealed interface ResidencyInput
                 ResidencyInput.Cards,
                 ResidencyInput.Disk,
                 ResidencyInput.Look,
+                ResidencyInput.Supplied,
                 ResidencyInput.Tick {
     /**
      * @param machines all that may ask, this one included
@@ -68,6 +70,8 @@ public sealed interface ResidencyInput
      * @param confirms whether {@link ResidencyEffect.Confirmed} is awaited
      */
     record Look(boolean confirms) implements ResidencyInput {}
+
+    record Supplied(String file, Supply supply) implements ResidencyInput {}
 
     record Tick() implements ResidencyInput {}
 }

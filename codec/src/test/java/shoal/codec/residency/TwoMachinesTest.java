@@ -46,7 +46,7 @@ class TwoMachinesTest {
 
         void carryOut(ResidencyEffect effect) {
             switch (effect) {
-                case ResidencyEffect.Probe _, ResidencyEffect.Confirmed _ -> {}
+                case ResidencyEffect.Probe _, ResidencyEffect.Confirmed _, ResidencyEffect.AskSupply _ -> {}
                 case ResidencyEffect.Exchange(NodeId _, Report report) -> call(this == desk ? laptop : desk, report);
                 case ResidencyEffect.Start task -> {
                     running.put(task.file(), task);

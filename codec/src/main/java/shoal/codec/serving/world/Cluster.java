@@ -269,7 +269,7 @@ public final class Cluster {
         return left;
     }
 
-    private void strike(Scenario.Fault fault) {
+    void strike(Scenario.Fault fault) {
         SimHost leader = leader();
         SimHost host = fault.host() >= 0 ? hosts.get(fault.host()) : leader == null ? hosts.getFirst() : leader;
         boolean isAlone = fault.kind() != Scenario.Kind.PARTITION && fault.kind() != Scenario.Kind.ONE_WAY;

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.models.DiskKeeper;
@@ -98,8 +99,10 @@ final class SimDisk {
         return new DiskReport(
                 0,
                 0,
-                stored.files.keySet().stream()
-                        .map(root -> new DiskReport.Held(root, Bitfield.all(1), 1, 0, 0, 0, ""))
+                Stream.concat(
+                                Stream.of(models.files.heldBy(machine.host)),
+                                stored.files.keySet().stream()
+                                        .map(root -> new DiskReport.Held(root, Bitfield.all(1), 1, 0, 0, 0, "")))
                         .toList(),
                 pulls.reports());
     }

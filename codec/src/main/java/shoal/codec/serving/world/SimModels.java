@@ -23,6 +23,7 @@ import shoal.codec.residency.Loadable;
  *   <li>After their keep-alives, no coordinator and no layer is left on any machine.
  *   <li>After the faults every machine's picture is true, and all have one list. No pull is left, and no file of a removed model.
  *   <li>Away from faults, a model that two members pull at once is fetched once.
+ *   <li>A request whose model has lost its file, or the only machine with that, ends within five seconds.
  * </ul>
  */
 final class SimModels {
@@ -40,6 +41,7 @@ final class SimModels {
 
     final Cluster cluster;
     final RandomGenerator random;
+    final SimFiles files = new SimFiles();
     final List<Loadable> all;
     final Map<SimHost, SimResidency> machines = new LinkedHashMap<>();
 
@@ -180,6 +182,24 @@ final class SimModels {
         Violation.unless(any().has(SMALL), "the small model was evicted");
         any().unload(SMALL);
         await(() -> living().allMatch(SimResidency::isEmpty), "models are left after their keep-alives");
+        askInVain();
+    }
+
+    private void askInVain() {
+        SimResidency asker = any();
+        SimHost keeper = any().host;
+        SimFiles.Fault fault = keeper != asker.host && cluster.faults.canSpare(keeper)
+                ? SimFiles.Fault.ONLY_COPY_OFF
+                : random.nextBoolean() ? SimFiles.Fault.DELETED : SimFiles.Fault.DAMAGED;
+        cluster.reach(fault);
+        keeper.tell("has the small model's file " + fault);
+        files.strike(fault, keeper);
+        if (fault == SimFiles.Fault.ONLY_COPY_OFF) {
+            cluster.strike(new Scenario.Fault(0, 0, Scenario.Kind.KILL, keeper.number, 0));
+        }
+        asker.ask(SMALL, 0, () -> {});
+        cluster.simulation.runFor(Duration.ofSeconds(5));
+        Violation.unless(!asker.hasRequests(), "a request waits for a file that cannot come: " + asker);
     }
 
     private boolean disksAreInOrder() {

@@ -53,9 +53,11 @@ final class SimNode {
         final Command.ExecuteTask task;
         final End coordinator;
 
-        @Nullable End next;
+        @Nullable
+        End next;
 
-        @Nullable End spare;
+        @Nullable
+        End spare;
 
         final ArrayDeque<Frame> unsent = new ArrayDeque<>();
         long sendsUntilNanos;
@@ -113,6 +115,9 @@ final class SimNode {
 
     void load(UpkeepEffect.Load wish, Consumer<Command.ShardProgress> progress, Consumer<UpkeepInput> reply) {
         LayerRange layers = wish.layers();
+        if (cluster.models.files.isFaulty(model.file)) {
+            return;
+        }
         long ticket = wish.ticket();
         Violation.unless(model.parts.allows(host.id, layers), "a stranger is given private layers");
         boolean isStored = model.stored(host).nextClearBit(layers.first()) > layers.last();
@@ -396,7 +401,8 @@ final class SimNode {
     }
 
     /** Null if this node does not run that stage. */
-    @Nullable StageModel stage(long pipeline, int number) {
+    @Nullable
+    StageModel stage(long pipeline, int number) {
         Running stage = stages.get(new Place(pipeline, number));
         return stage == null ? null : stage.model;
     }

@@ -17,6 +17,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelList;
+import shoal.codec.models.Supply;
 import shoal.codec.residency.Affinity;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Demand;
@@ -62,7 +63,8 @@ final class SimResidency {
         this.models = models;
         this.host = host;
         process = host.process();
-        state = new Residency(host.id, models.random.nextLong() | 1, host.spec.stranger() ? 0 : SimModels.MEMORY);
+        state = new Residency(host.id, models.random.nextLong() | 1, host.spec.stranger() ? 0 : SimModels.MEMORY)
+                .watchingFiles();
         driver = process.drive(state, new ResidencyInput.Tick(), this::carryOut);
         disk = new SimDisk(this, models, stored);
     }
@@ -217,7 +219,7 @@ final class SimResidency {
     void ask(String file, long keepMillis, Runnable over) {
         process.run(() -> {
             long request = numbers + 1;
-            boolean mustAnswer = models.isCalm() && models.fits(file);
+            boolean mustAnswer = models.isCalm() && models.fits(file) && !models.files.isFaulty(file);
             Consumer<@Nullable RequestEvent> end = last -> {
                 Violation.unless(
                         last instanceof RequestEvent.Finished || !mustAnswer || !models.isCalm(),
@@ -308,6 +310,14 @@ final class SimResidency {
                 Asked asked = Objects.requireNonNull(requests.get(request));
                 process.after(0, () -> refuse(asked, why));
             }
+            case ResidencyEffect.AskSupply(String file) ->
+                process.after(0, () -> {
+                    if (models.files.isFaulty(file)) {
+                        confirm(() -> driver.accept(new ResidencyInput.Supplied(file, models.files.supply(picture()))));
+                    } else {
+                        driver.accept(new ResidencyInput.Supplied(file, Supply.AT_HAND));
+                    }
+                });
             case ResidencyEffect.Wait _ -> {}
         }
     }

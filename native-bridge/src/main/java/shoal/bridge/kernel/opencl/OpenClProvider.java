@@ -59,7 +59,8 @@ public final class OpenClProvider implements KernelProvider {
     private record Entry(OpenCl.Id id, DeviceInfo info) {}
 
     /** Devices that can be used, in the drivers' order, GPUs first. */
-    private static List<Entry> found(OpenCl calls) {
+    // PoCL crashes if a second thread asks about its devices while the first one sets them up.
+    private static synchronized List<Entry> found(OpenCl calls) {
         List<OpenCl.Id> usable = new ArrayList<>();
         for (boolean processor : new boolean[] {false, true}) {
             for (OpenCl.Id id : calls.devices()) {

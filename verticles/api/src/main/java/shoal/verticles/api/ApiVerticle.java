@@ -3,6 +3,7 @@ package shoal.verticles.api;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServer;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.ext.web.Route;
 import io.vertx.ext.web.Router;
@@ -31,6 +32,7 @@ import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RouteRights;
+import shoal.verticles.api.http.Visitors;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.ModelRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
@@ -156,20 +158,36 @@ public final class ApiVerticle extends VerticleBase {
         var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, metrics)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
-        Router router = routes(inner, own, metrics);
-        return vertx.createHttpServer(
-                        new HttpServerOptions().setHost(settings.host()).setPort(settings.port()))
-                .requestHandler(router)
-                .listen()
+        var visitors = new Visitors(vertx, Visitors.PATIENCE);
+        Router router = routes(inner, own, metrics, visitors);
+        return listen(
+                        visitors.server(new HttpServerOptions(), settings.isLoopback())
+                                .requestHandler(router),
+                        settings.port(),
+                        "api.port=N, 0 for any free one.")
                 .onSuccess(server -> {
                     port = server.actualPort();
                     inner.start();
                     LOG.info("answers programs at {}", baseUrl());
                 })
-                .recover(failure -> Future.failedFuture(new IllegalStateException("TCP " + settings.host() + ":"
-                        + settings.port() + " cannot be used for HTTP: " + failure.getMessage()
-                        + ". Choose another with --set api.port=N, 0 for any free one.")))
-                .compose(server -> entrance.start(router, server.actualPort()));
+                .compose(server -> settings.proxyPort() instanceof Integer forProxies
+                        ? listen(
+                                        visitors.server(new HttpServerOptions(), false)
+                                                .requestHandler(router),
+                                        forProxies,
+                                        "api.proxyPort=N.")
+                                .map(server)
+                        : Future.succeededFuture(server))
+                .compose(server -> entrance.start(router, visitors, server.actualPort()));
+    }
+
+    private Future<HttpServer> listen(HttpServer server, int wanted, String remedy) {
+        return (wanted != 0 && wanted == port
+                        ? Future.<HttpServer>failedFuture("it is api.port")
+                        : server.listen(wanted, settings.host()))
+                .recover(failure -> Future.failedFuture(
+                        new IllegalStateException("TCP " + settings.host() + ":" + wanted + " cannot be used for HTTP: "
+                                + failure.getMessage() + ". Choose another with --set " + remedy)));
     }
 
     @Override
@@ -189,7 +207,7 @@ public final class ApiVerticle extends VerticleBase {
         return mounted;
     }
 
-    private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
+    private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics, Visitors visitors) {
         var access = new Access(settings, entrance);
         var keys = new Keys(environment.localSecret(), access, key, people);
         if (people != null) {
@@ -209,13 +227,17 @@ public final class ApiVerticle extends VerticleBase {
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);
-        router.route().handler(access::checkHost).handler(access::checkOrigin);
-        var rights = new RouteRights(environment.localSecret(), keys, settings);
+        router.route().handler(visitors::check).handler(access::checkHost).handler(access::checkOrigin);
+        var rights = new RouteRights(environment.localSecret(), keys, visitors, settings);
         rights.guard(router);
         int guards = router.getRoutes().size();
-        router.get("/health").method(HttpMethod.HEAD).handler(status::health);
-        new PageFiles(() -> Stream.concat(peerRoute.sources().stream(), entrance.sources().stream())
-                        .toList())
+        router.get("/health")
+                .method(HttpMethod.HEAD)
+                .handler(request -> keys.recognise(request, isClient -> status.health(request, isClient)));
+        new PageFiles(
+                        visitors,
+                        () -> Stream.concat(peerRoute.sources().stream(), entrance.sources().stream())
+                                .toList())
                 .mount(router);
         entrance.mount(router);
         new PeopleRoutes(bus, bodies, keys, people).mount(router);

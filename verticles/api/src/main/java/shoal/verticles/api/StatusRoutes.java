@@ -176,7 +176,8 @@ record StatusRoutes(
                         : Future.failedFuture(none));
     }
 
-    void health(RoutingContext request) {
+    /** @param isClient false for a stranger, who learns no name of a machine or a model */
+    void health(RoutingContext request, boolean isClient) {
         models.pictures()
                 .about(request, "")
                 .map(SwarmPicture::health)
@@ -184,9 +185,14 @@ record StatusRoutes(
                 .onSuccess(state -> {
                     ObjectNode health = Replies.object().put("status", state.ready() ? "ok" : "not ready");
                     if (!state.ready()) {
-                        health.put("reason", models.pictures().spell(state.trouble()));
+                        health.put(
+                                "reason",
+                                isClient ? models.pictures().spell(state.trouble()) : "ask with a key to learn why");
                     }
-                    Replies.write(request, state.ready() ? 200 : 503, withCoordinator(health, state.leader()));
+                    Replies.write(
+                            request,
+                            state.ready() ? 200 : 503,
+                            withCoordinator(health, isClient ? state.leader() : null));
                 });
     }
 

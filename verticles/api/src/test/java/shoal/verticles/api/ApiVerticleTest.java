@@ -45,6 +45,7 @@ import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Failures;
 import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.RouteRights;
+import shoal.verticles.api.http.Visitors;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -163,6 +164,7 @@ final class ApiVerticleTest {
         new RouteRights(
                         Environment.ofProcess().localSecret(),
                         new Keys(Environment.ofProcess().localSecret(), new Access(settings), null, null),
+                        new Visitors(vertx, Visitors.PATIENCE),
                         settings)
                 .guard(router);
         router.get("/v1/shoal/forgotten").handler(RoutingContext::end);

@@ -205,4 +205,14 @@ final class KeysTest {
         assertEquals(403, refusal.statusCode());
         assertTrue(refusal.body().contains("Ask for a new one"), refusal.body());
     }
+
+    @Test
+    void healthNamesNoMachineToAStranger() throws IOException {
+        String key = add("Ann", false, 0);
+        assertTrue(send("GET /health", "", key, AFAR).body().contains("coordinator"));
+        for (String wrong : List.of("", "guess")) {
+            assertEquals(
+                    "{\"status\":\"ok\"}", send("GET /health", "", wrong, AFAR).body());
+        }
+    }
 }

@@ -103,7 +103,8 @@ final class ScriptedCoordinator implements AutoCloseable {
                             List.of(event),
                             start.logprobs() ? List.of(logprob, logprob) : List.of(),
                             new ChosenToken(5, -1, List.of(), SamplingState.START),
-                            Provenance.NONE));
+                            Provenance.NONE,
+                            -1));
         }
         bus.tell(
                 Addresses.generation(start.id()),

@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import io.vertx.core.Deployable;
 import io.vertx.core.Future;
+import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -207,18 +208,26 @@ public final class Machine implements AutoCloseable {
     }
 
     private void leaveNote(Running now, @Nullable Path secretFile) {
+        var note = new RunningNote(
+                ProcessHandle.current().pid(),
+                membership.role().text(),
+                now.peers().here(),
+                secretFile == null ? null : secretFile.toAbsolutePath().toString());
         try {
-            new RunningNote(
-                            ProcessHandle.current().pid(),
-                            membership.role().text(),
-                            now.peers().here(),
-                            secretFile == null
-                                    ? null
-                                    : secretFile.toAbsolutePath().toString())
-                    .write(profile.store().directoryPath());
+            note.write(profile.store().directoryPath());
         } catch (IOException full) {
-            LOG.warn("commands such as shoal status will not find this process: {}", full.getMessage());
+            LOG.warn("{}. {}", full.getMessage(), RunningNote.UNWRITTEN);
+            leaveNoteLater(now.peers().vertx(), note);
         }
+    }
+
+    private void leaveNoteLater(Vertx vertx, RunningNote note) {
+        vertx.timer(1, TimeUnit.SECONDS)
+                .onSuccess(_ -> vertx.executeBlocking(() -> {
+                            note.write(profile.store().directoryPath());
+                            return note;
+                        })
+                        .onFailure(_ -> leaveNoteLater(vertx, note)));
     }
 
     private void startParts(Running now, SavedTable table) throws IOException {

@@ -22,6 +22,9 @@ import tools.jackson.databind.json.JsonMapper;
  */
 public record RunningNote(
         long pid, String role, Endpoint quic, @Nullable String secretFile) {
+    /** Ends the log's line about a full disk, for the command that follows a start. */
+    public static final String UNWRITTEN = "Shoal runs, but no command can reach it until then.";
+
     private static final String NAME = "running.json";
     private static final long MAX_BYTES = 16 * 1024;
 

@@ -165,6 +165,7 @@ final class LoadingVerticle extends VerticleBase {
                     ResidencyEffect.Refuse _,
                     ResidencyEffect.Exchange _,
                     ResidencyEffect.Probe _,
+                    ResidencyEffect.AskSupply _,
                     ResidencyEffect.Confirmed _ -> {}
         }
     }

@@ -79,7 +79,7 @@ final class OrderDesk extends VerticleBase {
 
         return switch (order) {
             case Order.Status() -> view.status();
-            case Order.Members() -> view.members().map(roster -> new Reply.Members(roster, book.isAdministrator()));
+            case Order.Members() -> view.members();
             case Order.Page() -> Future.succeededFuture(page());
             case Order.Started() -> Future.fromCompletionStage(started, context).map(new Reply.Done());
             case Order.Capacities(List<String> types) -> survey.all(types);

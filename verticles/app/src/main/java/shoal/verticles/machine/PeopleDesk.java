@@ -70,8 +70,11 @@ public record PeopleDesk(CommandBus bus, PeopleBook book) {
                 devices.stream()
                         .filter(Device::isKey)
                         .sorted(Comparator.comparing(Device::name))
-                        .map(key ->
-                                new Reply.Device(key.name(), orNull(book.usage().lastSeen(key))))
+                        .map(key -> new Reply.Device(
+                                key.name(),
+                                orNull(book.usage().lastSeen(key)),
+                                orNull(key.addedAt()),
+                                key.addedOn().isEmpty() ? null : key.addedOn()))
                         .toList());
     }
 

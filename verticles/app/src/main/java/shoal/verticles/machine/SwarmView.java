@@ -48,7 +48,8 @@ public final class SwarmView {
     }
 
     /** Null on a machine that may not ask. */
-    @Nullable String page() {
+    @Nullable
+    String page() {
         return page;
     }
 
@@ -101,9 +102,16 @@ public final class SwarmView {
                 link == null ? null : link.way().why());
     }
 
-    /** Returns the roster, and which members are online. Any thread may call it. */
-    Future<Reply.Roster> members() {
-        return picture(true).compose(this::members);
+    /** Returns the roster, which members are online, and what they have. Any thread may call it. */
+    Future<Reply.Members> members() {
+        Future<List<Reply.Copies>> copies = copies();
+        return picture(true)
+                .compose(this::members)
+                .compose(roster -> copies.map(all -> new Reply.Members(roster, book.isAdministrator(), all)));
+    }
+
+    private Future<List<Reply.Copies>> copies() {
+        return onLoop(() -> bus.ask(Addresses.COPIES, true)).otherwise(List.of());
     }
 
     private Future<Reply.Roster> members(SwarmPicture swarm) {
@@ -121,12 +129,14 @@ public final class SwarmView {
 
     /** Adds what the coordinators report to the {@link #members}. Any thread may call it. */
     Future<Reply.Status> status() {
+        Future<List<Reply.Copies>> copies = copies();
         return picture(true)
                 .compose(swarm -> members(swarm)
                         .compose(roster -> models(swarm).compose(models -> {
                             models.forEach(this::name);
                             boolean isIdle = swarm.hasSteward() && swarm.loads().isEmpty();
-                            return pages().map(pages -> new Reply.Status(roster, isIdle, models, pages));
+                            return pages().compose(pages ->
+                                    copies.map(all -> new Reply.Status(roster, isIdle, models, pages, all)));
                         })));
     }
 

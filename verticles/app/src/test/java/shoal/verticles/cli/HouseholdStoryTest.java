@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -10,13 +11,14 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.testbed.Testbed;
 
-/** Careless {@link Residents}: everyday commands and requests in an order that a seed draws, between kills and cut links. */
+/** Careless {@link Residents} and a careless {@link Family}: everyday commands and requests in an order that a seed draws, between kills and cut links. */
 @Tag("household")
 class HouseholdStoryTest {
     private static final long SEED = Long.getLong("shoal.seed", 1);
@@ -43,6 +45,29 @@ class HouseholdStoryTest {
             }
             System.out.println(Duration.ofMinutes(HOMES).toNanos() * DAYS * STEPS_A_DAY / (System.nanoTime() - begun)
                     + " steps a minute");
+        }
+    }
+
+    @Test
+    void aRemovalStaysAndNothingThatWasMadeVanishes(@TempDir Path directory) throws Exception {
+        try (Testbed street = Testbed.inJvm(directory);
+                var threads = Executors.newCachedThreadPool()) {
+            List<Callable<String>> homes = IntStream.range(0, HOMES)
+                    .<Callable<String>>mapToObj(home -> () -> {
+                        var family = new Family(machine -> street.on(machine + home), SEED + home);
+                        try {
+                            family.live(DAYS, STEPS_A_DAY);
+                            return "";
+                        } catch (Exception | AssertionError failure) {
+                            return family.story() + "\n-Dshoal.seed=" + (SEED + home) + " fails: " + failure + "\n";
+                        }
+                    })
+                    .toList();
+            assertEquals(
+                    "",
+                    threads.invokeAll(homes).stream()
+                            .map(home -> home.resultNow())
+                            .collect(Collectors.joining()));
         }
     }
 
@@ -79,7 +104,7 @@ class HouseholdStoryTest {
 
     /** Each step draws as many numbers whatever the machines say, so that a seed repeats its steps. */
     private static void act(Residents people, String machine, Random random) throws IOException, InterruptedException {
-        int what = random.nextInt(20);
+        int what = random.nextInt(22);
         int which = random.nextInt(1 << 20);
         String look = List.of("status", "ps", "list", "members").get(which % 4);
         if (what < 2) {
@@ -127,6 +152,12 @@ class HouseholdStoryTest {
                     people.switchOff(victim, false);
                 }
             }
+            case 20 -> {
+                people.spoilFile(machine, which % 2 == 0);
+                people.stop(machine, model);
+                people.askAndWait(machine, model);
+            }
+            case 21 -> people.askAndWait(machine, model);
             default -> people.ask(machine, model);
         }
     }

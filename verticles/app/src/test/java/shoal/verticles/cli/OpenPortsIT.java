@@ -10,6 +10,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.io.IOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,6 +32,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.bus.Cluster;
 import shoal.verticles.config.Home;
 import shoal.verticles.identity.Identity;
@@ -196,6 +199,32 @@ final class OpenPortsIT {
         List<String> lines = up.machine().errors().stream().skip(linesBefore).toList();
         assertTrue(
                 lines.size() <= 2 + Duration.ofNanos(System.nanoTime() - begin).toMinutes(), lines::toString);
+    }
+
+    @Test
+    void aThousandStalledDownloadsTakeLittleAndKeepNoClientOut() throws Exception {
+        assumeTrue(Files.exists(Path.of("/proc/self/status")) && PageFiles.HAS_WLLAMA, "it needs Linux and wllama");
+        String file = "/page/lib/wllama/wllama.wasm";
+        assertEquals(200, up.request("GET", file, "").statusCode());
+        long before = residentBytes("VmRSS");
+        var crowd = new ArrayList<Socket>();
+        try {
+            while (crowd.size() < 1000) {
+                crowd.add(new Socket("127.0.0.1", up.page().getPort()));
+                crowd.getLast()
+                        .getOutputStream()
+                        .write(("GET " + file + " HTTP/1.1\r\nHost: localhost\r\n\r\n")
+                                .getBytes(StandardCharsets.US_ASCII));
+                assertEquals('H', crowd.getLast().getInputStream().read());
+                long growth = residentBytes("VmRSS") - before;
+                assertTrue(growth < GROWTH_BYTES, "the owner's memory grew by " + growth + " bytes");
+            }
+            assertFalse(Streams.answer(up, 5).isEmpty());
+        } finally {
+            for (Socket each : crowd) {
+                each.close();
+            }
+        }
     }
 
     /** By the owner's heap. The crowd's own count is too high, since QUIC sends a close only once. */

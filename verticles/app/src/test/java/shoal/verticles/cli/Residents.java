@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -7,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,6 +34,7 @@ import tools.jackson.databind.JsonNode;
  *   <li>A name that {@code shoal list} shows is accepted.
  *   <li>An answer has the text that one process gives, or is refused with a reason. While all is well, none is refused.
  *   <li>Once all machines are on and connected, each lists the models that were added and not removed, and each of these answers.
+ *   <li>A request ends without anybody's help, also if a file or a machine that it needs is gone.
  *   <li>The people's own files stay as they are.
  * </ul>
  */
@@ -62,6 +65,7 @@ final class Residents {
 
     private final Set<String> off = new TreeSet<>(MACHINES);
     private final Set<String> unplugged = new TreeSet<>();
+    private final Set<String> spoiled = new TreeSet<>();
     private final List<UnderWay> underWay = new ArrayList<>();
 
     /** What a fault or a removal has met on its way. */
@@ -156,6 +160,9 @@ final class Residents {
 
     void pull(String machine) {
         OwnFile file = files.get(machine);
+        if (spoiled.remove(machine)) {
+            assertDoesNotThrow(() -> Files.copy(file.original(), file.path(), StandardCopyOption.REPLACE_EXISTING));
+        }
         String name = file.path().getFileName().toString();
         stories.put(name, file.story());
         // It starts a machine that is off.
@@ -245,6 +252,11 @@ final class Residents {
         begin(machine, model, request, () -> judgeAnswer(request, stories.get(model)));
     }
 
+    void askAndWait(String machine, String model) {
+        ask(machine, model);
+        underWay.getLast().process().awaitExit();
+    }
+
     /** Returns once the last request has a token or has ended, so that the next fault meets it on its way. */
     void awaitFirstWord() {
         underWay.getLast().process().awaitOutput();
@@ -318,6 +330,16 @@ final class Residents {
         }
     }
 
+    /** The next pull there puts the file back. */
+    void spoilFile(String machine, boolean deletes) {
+        disturb();
+        note(machine, deletes ? "deletes its file" : "saves another file in its place");
+        spoiled.add(machine);
+        Path file = files.get(machine).path();
+        assertDoesNotThrow(
+                () -> Files.deleteIfExists(file) && !deletes ? Files.write(file, Checkout.variant(1)) : file);
+    }
+
     private void disturb() {
         isAllWell = false;
         disturbed.addAll(underWay);
@@ -332,6 +354,7 @@ final class Residents {
         }
         List.copyOf(off).forEach(this::switchOn);
         awaitAnswers();
+        List.copyOf(spoiled).forEach(this::pull);
         long until = System.nanoTime() + HEALING.toNanos();
         for (String machine : MACHINES) {
             for (Map<String, String> seen = states(machine); !isWhole(seen); seen = states(machine)) {

@@ -74,6 +74,14 @@ public final class OwnDownloads {
         new WrittenFiles(marks()).mark(file, version(file));
     }
 
+    static void markLink(Path hubCache, Path link) throws IOException {
+        new WrittenFiles(marks(hubCache)).mark(link, placeOf(link));
+    }
+
+    private static String placeOf(Path link) throws IOException {
+        return "link in " + Objects.requireNonNull(link.getParent()).toRealPath();
+    }
+
     /** Notes a store that serves files of the cache, by its list of them, so that another store of this user leaves them alone. */
     public void addUser(Path list) {
         for (Path register : registers()) {
@@ -127,9 +135,13 @@ public final class OwnDownloads {
         }
     }
 
+    private static Path marks(Path hubCache) {
+        return hubCache.resolve(".locks").resolve("shoal-written");
+    }
+
     private Path marks() {
         try {
-            return settings.hubCache().resolve(".locks").resolve("shoal-written");
+            return marks(settings.hubCache());
         } catch (ProfileException noHome) { // There is no cache, and so no mark is found.
             return Objects.requireNonNullElse(downloads, Path.of("")).resolve("shoal-written");
         }
@@ -221,15 +233,43 @@ public final class OwnDownloads {
         if (isConversion(file)) {
             Files.deleteIfExists(file.resolveSibling(Conversions.SOURCE_NOTE));
         } else if (!isDownload(file)) {
-            // The hub's client takes a link without its blob for a damaged cache.
             Path snapshots = Objects.requireNonNull(file.getParent()).resolveSibling("snapshots");
+            var links = new ArrayList<Path>();
+            var others = new ArrayList<Path>();
             for (String name : LibraryFolders.filesBelow(snapshots)) {
-                Path link = snapshots.resolve(name);
-                if (Files.isSymbolicLink(link) && link.toRealPath().equals(file)) {
-                    Files.delete(link);
-                }
+                Path each = snapshots.resolve(name);
+                (Files.isSymbolicLink(each) && each.toRealPath().equals(file) ? links : others).add(each);
+            }
+            if (isUsedByOthers(links, others)) {
+                return;
+            }
+            for (Path link : links) {
+                Files.delete(link); // The hub's client takes a link without its blob for a damaged cache.
             }
         }
         written.delete(candidate);
+    }
+
+    /**
+     * Another program leaves traces: a further link to the blob, or the configuration that it has fetched beside it.
+     *
+     * @param others the other files of the repository's snapshots
+     */
+    private boolean isUsedByOthers(List<Path> links, List<Path> others) throws IOException {
+        var written = new WrittenFiles(marks());
+        for (Path link : links) {
+            // A single link is that of the download itself, which earlier versions did not mark.
+            if (links.size() > 1 && !written.isMarked(link, placeOf(link))) {
+                return true;
+            }
+            for (Path other : others) {
+                if (other.toString().endsWith(".json")
+                        && Objects.equals(other.getParent(), link.getParent())
+                        && !isOwn(other.toRealPath())) {
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 }

@@ -448,6 +448,19 @@ class ModelResolverTest {
         assertTrue(Files.exists(second));
     }
 
+    @ParameterizedTest
+    @CsvSource({"README.md, false", "config.json, true", "../other/m.gguf, true"})
+    void aDownloadStaysWhereAnotherProgramHasLeftATrace(String trace, boolean stays) throws IOException {
+        hub.files.put("m.gguf", new byte[9]);
+        Path link = resolve("hf.co/" + LocalHub.REPOSITORY);
+        Path blob = link.toRealPath();
+        Path left = link.resolveSibling(trace).normalize();
+        Files.createDirectories(left.getParent());
+        Files.createSymbolicLink(left, trace.endsWith(".gguf") ? blob : Files.createFile(blob.resolveSibling("other")));
+        new OwnDownloads(environment).delete(List.of(blob), null, Set.of());
+        assertEquals(List.of(stays, stays), List.of(Files.exists(blob), Files.exists(link)));
+    }
+
     @Test
     void choosesInAFolderOfGgufFilesAndKnowsAnLfsPointer() throws IOException {
         byte[] pointer =

@@ -15,6 +15,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.models.Supply;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.Runner;
@@ -111,8 +112,11 @@ public final class Addresses {
     /** A machine answers with the JSON of {@code /v1/shoal/models}. The question is whether the client could change them. */
     public static final Ask<Boolean, String> LIST_MODELS = new Ask<>("local.list-models");
 
-    /** A machine answers why no member has the files of the model with this file name any more; with "" as long as one may. */
-    public static final Ask<String, String> WHY_LOST = new Ask<>("local.why-lost");
+    /** A machine answers for the model with this file name. */
+    public static final Ask<String, Supply> SUPPLY = new Ask<>("local.supply");
+
+    /** A machine answers where its swarm's models lie.  */
+    public static final Ask<Boolean, List<Reply.Copies>> COPIES = new Ask<>("local.copies");
 
     /** A machine answers with the only layers of this pieces root that each member's disk allows; one with room for all is left out. */
     public static final Ask<Hash256, Map<NodeId, List<LayerRange>>> DISK_LIMITS = new Ask<>("local.disk-limits");

@@ -746,8 +746,14 @@ public sealed interface Local {
          *
          * @param events what can be shown now
          * @param logprobs the token itself and after it the likeliest ones, if log probabilities were asked for, else none
+         * @param cachedTokens as in {@link Ended}; negative from a coordinator that tells them only there
          */
-        record Piece(List<ReplyEvent> events, List<Logprob> logprobs, ChosenToken token, Provenance provenance)
+        record Piece(
+                List<ReplyEvent> events,
+                List<Logprob> logprobs,
+                ChosenToken token,
+                Provenance provenance,
+                int cachedTokens)
                 implements GenerationNews {}
 
         /**
@@ -775,6 +781,21 @@ public sealed interface Local {
             /** True for an end that the model or the client chose, false for the limit. */
             public boolean stopped() {
                 return reason != Frame.StopReason.LENGTH;
+            }
+
+            public Ended atLimit() {
+                return new Ended(
+                        events,
+                        Frame.StopReason.LENGTH,
+                        null,
+                        tokens,
+                        cachedTokens,
+                        firstTokenMicros,
+                        totalMicros,
+                        stages,
+                        recoveries,
+                        exact,
+                        receipt);
             }
 
             public Ended timedBy(AnswerClock clock) {

@@ -33,7 +33,7 @@ public final class Amounts {
             return rounded(
                     number(bits).multiply(power(1000, plain(bits.group(2)))).divide(BigDecimal.valueOf(Byte.SIZE)));
         }
-        Matcher size = SIZE.matcher(plain(typed));
+        Matcher size = SIZE.matcher(withoutGroups(plain(typed)));
         if (!size.matches()) {
             return null;
         }
@@ -74,7 +74,7 @@ public final class Amounts {
 
     /** {@code 32k} is 32,768, as it is for the context of a model. */
     public static @Nullable Long count(String typed) {
-        Matcher count = COUNT.matcher(plain(typed));
+        Matcher count = COUNT.matcher(withoutGroups(plain(typed)));
         return !count.matches()
                 ? null
                 : whole(count.group(2).isEmpty() ? number(count) : number(count).multiply(power(1024, count.group(2))));
@@ -90,7 +90,7 @@ public final class Amounts {
 
     /** Takes {@code 90}, {@code 5m} or {@code 1h30m}. */
     public static @Nullable Long seconds(String typed) {
-        String text = plain(typed);
+        String text = withoutGroups(plain(typed));
         BigDecimal sum = BigDecimal.ZERO;
         for (Matcher part = TIME.matcher(text); part.find(); ) {
             sum = sum.add(number(part)
@@ -104,6 +104,11 @@ public final class Amounts {
 
     private static String plain(String typed) {
         return typed.strip().toLowerCase(Locale.ROOT);
+    }
+
+    /** A number without a unit is whole, so {@code 50.000} is fifty thousand, as in much of Europe. */
+    private static String withoutGroups(String text) {
+        return text.matches("[1-9]\\d{0,2}([.'’\\h]\\d{3})+") ? text.replaceAll("\\D", "") : text;
     }
 
     private static BigDecimal number(Matcher found) {

@@ -328,6 +328,7 @@ public record Profile(
             int port,
             boolean lan,
             int httpsPort,
+            @Nullable Integer proxyPort,
             @Nullable String certFile,
             @Nullable String certKeyFile,
             int authority,

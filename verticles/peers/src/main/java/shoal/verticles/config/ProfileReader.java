@@ -300,7 +300,10 @@ public final class ProfileReader {
             return JSON.valueToTree(text.matches("(?i)|off|none") ? List.of() : List.of(text.split(",")));
         }
         try {
-            return text.isBlank() ? JSON.valueToTree(text) : JSON.readTree(text);
+            // As JSON, 32.000 would be thirty-two.
+            boolean isGrouped =
+                    String.valueOf(type).contains("integer") && text.strip().matches("[1-9]\\d{0,2}\\.\\d{3}");
+            return text.isBlank() || isGrouped ? JSON.valueToTree(text) : JSON.readTree(text);
         } catch (JacksonException notJson) {
             return JSON.valueToTree(text);
         }

@@ -40,9 +40,13 @@ public final class WrittenFiles {
         return marks.resolve(Hash256.sha256(identity).toHex().substring(0, 16));
     }
 
+    public boolean isMarked(Path file, String version) {
+        return Files.exists(markOf(file, version));
+    }
+
     public boolean isWritten(Candidate candidate) {
         return Files.isRegularFile(candidate.file, LinkOption.NOFOLLOW_LINKS)
-                && (candidate.isInOwnPlace || Files.exists(markOf(candidate.file, candidate.version)));
+                && (candidate.isInOwnPlace || isMarked(candidate.file, candidate.version));
     }
 
     public boolean mayDelete(Candidate candidate) {

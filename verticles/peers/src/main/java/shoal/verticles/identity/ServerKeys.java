@@ -153,14 +153,15 @@ public final class ServerKeys {
         @Override
         public @Nullable String chooseEngineServerAlias(
                 String keyType, Principal @Nullable [] issuers, SSLEngine engine) {
-            String host = ((ExtendedSSLSession) engine.getHandshakeSession())
-                    .getRequestedServerNames().stream()
-                            .flatMap(name -> name instanceof SNIHostName asked
-                                    ? Stream.of(asked.getAsciiName())
-                                    : Stream.empty())
-                            .findFirst()
-                            .orElse("")
-                            .toLowerCase(Locale.ROOT);
+            // A ticket of TLS 1.2 is checked before there is a session. If it is of another certificate, a whole
+            // handshake follows.
+            String host = Stream.ofNullable((ExtendedSSLSession) engine.getHandshakeSession())
+                    .flatMap(session -> session.getRequestedServerNames().stream())
+                    .flatMap(name ->
+                            name instanceof SNIHostName asked ? Stream.of(asked.getAsciiName()) : Stream.empty())
+                    .findFirst()
+                    .orElse("")
+                    .toLowerCase(Locale.ROOT);
             KeyedChain own = ofSwarm;
             KeyedChain chosen = named instanceof KeyedChain given && (own == null || !own.covers(host)) ? given : own;
             if (chosen == null || !chosen.key().getAlgorithm().equals(keyType)) {

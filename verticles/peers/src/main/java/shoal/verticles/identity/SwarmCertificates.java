@@ -111,7 +111,8 @@ public final class SwarmCertificates {
                         own == null ? null : own.id());
     }
 
-    private int generation() {
+    /** Of the authority that this machine knows; 0 for none. */
+    public synchronized int generation() {
         return authority != null
                 ? authority.id().generation()
                 : server != null ? Authority.Id.of(server).generation() : 0;

@@ -42,6 +42,8 @@ public record PeopleKeys(PeopleBook book) {
         if (name.codePoints().noneMatch(Character::isLetterOrDigit)) {
             throw new IllegalArgumentException("a person's name needs a letter or a digit.");
         }
+        requireWhole(name);
+        requireWhole(device);
         String secret = isKey ? Secrets.key(RANDOM) : Secrets.ticket(RANDOM);
         long linkUntil = isKey ? 0 : book.nowSeconds() + LINK_LIFE.toSeconds();
         book.change(people -> {
@@ -91,6 +93,7 @@ public record PeopleKeys(PeopleBook book) {
 
     /** Returns the person's name as it was listed. @param device one of the person's; empty for the person with all of them */
     public String remove(String name, String device) throws IOException {
+        requireWhole(device);
         List<Person> known = book.all().named(name);
         book.change(people -> {
             List<Long> persons = named(people, name).stream().map(Person::id).toList();
@@ -108,7 +111,16 @@ public record PeopleKeys(PeopleBook book) {
         return known.isEmpty() ? name : known.getFirst().name();
     }
 
+    /** Two names that differ only in what is cut off would mean one person. */
+    private static void requireWhole(String name) {
+        if (Member.isCutShort(name)) {
+            throw new IllegalArgumentException("'" + Bounds.abridge(name, 80) + "' has more than "
+                    + Member.MAX_NAME_LENGTH + " characters. Choose a shorter name, or take one from: shoal people");
+        }
+    }
+
     private static List<Person> named(People people, String name) {
+        requireWhole(name);
         List<Person> meant = people.named(name);
         if (meant.isEmpty()) {
             throw new IllegalArgumentException(

@@ -82,7 +82,7 @@ public final class RecordExchange {
             try {
                 if (news.records().get(name) instanceof RecordNews.Told told
                         && told.offer().hasRemaining()
-                        && replica.offer(other) != null) {
+                        && (replica instanceof RosterBook || belongs(other, replica) && replica.offer(other) != null)) {
                     replica.hear(Frame.copy(told.offer()), other);
                 }
             } catch (MalformedException | IllegalArgumentException unusable) {
@@ -98,13 +98,22 @@ public final class RecordExchange {
     RecordNews news(Party to, Map<String, RecordNews.Told> theirs) {
         var own = new LinkedHashMap<String, RecordNews.Told>();
         book.records().forEach((name, replica) -> {
-            if (replica.offer(to) instanceof byte[] offer) {
+            if ((replica instanceof RosterBook || belongs(to, replica)) && replica.offer(to) instanceof byte[] offer) {
                 Hash256 digest = Hash256.sha256(offer);
                 boolean differs = theirs.get(name) instanceof RecordNews.Told other
                         && !other.digest().equals(digest);
-                own.put(name, new RecordNews.Told(digest, ByteBuffer.wrap(differs ? offer : new byte[0])));
+                own.put(
+                        name,
+                        new RecordNews.Told(
+                                digest, ByteBuffer.wrap(differs && belongs(to, replica) ? offer : new byte[0])));
             }
         });
         return new RecordNews(book.clock().instant().getEpochSecond(), own);
+    }
+
+    /** A predecessor's records pass between its members alone. A newer roster can show that a machine is one, and proves itself. */
+    private boolean belongs(Party other, Replica<?> replica) {
+        return replica.book.equals(book)
+                || replica.book.roster().member(other.id()).isPresent();
     }
 }

@@ -40,7 +40,7 @@ import shoal.verticles.peer.PeerRefusedException;
 public final class SwarmBook {
     private static final Logger LOG = LoggerFactory.getLogger(SwarmBook.class);
 
-    /** So many successions back, a follower can still hand in what it has heard. */
+    /** So many successions back, a follower can still hand in the removals of people. */
     private static final int PREDECESSORS = 3;
 
     final SwarmFolder folder;
@@ -167,9 +167,7 @@ public final class SwarmBook {
     }
 
     ModelList inheritance() {
-        return predecessor == null
-                ? ModelList.EMPTY
-                : predecessor.inheritance().merge(predecessor.models.list()).inherited();
+        return predecessor == null ? ModelList.EMPTY : predecessor.models.list().inherited();
     }
 
     SwarmFile file() {

@@ -187,11 +187,12 @@ public record SwarmStore(Path path) {
         return entered;
     }
 
-    /** A fellow member's new swarm is most likely a successor. If it is none, its machines take no record of that name. */
+    /** Whether a swarm is a successor shows only in the exchange. It is most likely that of one which has had its founder, or else of the last. */
     private static String predecessor(List<SwarmBook> books, NodeId founder) {
         return books.stream()
-                .filter(book -> !book.owner().equals(founder)
-                        && book.roster().member(founder).isPresent())
+                .filter(book -> !book.owner().equals(founder) && !book.isOwner())
+                .sorted(Comparator.comparing(
+                        book -> book.roster().member(founder).isEmpty()))
                 .map(book -> book.folder.id())
                 .findFirst()
                 .orElse("");

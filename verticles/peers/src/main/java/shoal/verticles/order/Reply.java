@@ -27,9 +27,26 @@ public sealed interface Reply {
             @JsonUnwrapped Roster roster,
             boolean idle,
             List<JsonNode> models,
-            @JsonUnwrapped Pages pages) implements Reply {}
+            @JsonUnwrapped Pages pages,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Copies> copies)
+            implements Reply {}
 
-    record Members(@JsonUnwrapped Roster roster, boolean mayInvite) implements Reply {}
+    record Members(
+            @JsonUnwrapped Roster roster,
+            boolean mayInvite,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Copies> copies)
+            implements Reply {}
+
+    /**
+     * Where one model lies.
+     *
+     * @param whole whether the members have all of it among them, on or off
+     * @param lostWith the machines whose loss it would not survive
+     * @param trouble why it cannot be loaded now; else empty
+     */
+    record Copies(String model, List<Copy> machines, boolean whole, List<String> lostWith, String trouble) {}
+
+    record Copy(String machine, int percent) {}
 
     /** @param machine the name of the one that answers */
     record Roster(String swarm, @JsonProperty("private") boolean isPrivate, String machine, List<Member> members) {}
@@ -135,7 +152,12 @@ public sealed interface Reply {
             long openLinks,
             List<Device> devices) {}
 
-    record Device(String name, @Nullable Long lastSeen) {}
+    /** @param addedOn the machine that has made its key; null, as {@code addedAt}, if that ran Shoal 0.4 */
+    record Device(
+            String name,
+            @Nullable Long lastSeen,
+            @JsonInclude(NON_NULL) @Nullable Long addedAt,
+            @JsonInclude(NON_NULL) @Nullable String addedOn) {}
 
     /**
      * @param holds false if the machine goes on with the old value

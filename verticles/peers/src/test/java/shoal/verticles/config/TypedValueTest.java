@@ -27,6 +27,8 @@ class TypedValueTest {
         compute.memoryBytes     | 8 gib      | 8589934592
         compute.memoryBytes     | 1.5G       | 1610612736
         compute.memoryBytes     | 1,5 GB     | 1500000000
+        compute.memoryBytes     | 8.000.000  | 8000000
+        compute.contextLength   | 32.000     | 32000
         compute.memoryBytes     | 1,500M     | 1572864000
         compute.memoryBytes     | 0,125G     | 134217728
         compute.memoryBytes     | auto       | 0

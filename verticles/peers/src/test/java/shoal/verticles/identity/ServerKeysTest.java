@@ -63,12 +63,16 @@ final class ServerKeysTest {
         trust.init(trusted);
         SSLContext client = SSLContext.getInstance("TLS");
         client.init(null, trust.getTrustManagers(), null);
-        try (var socket = (SSLSocket) client.getSocketFactory().createSocket("127.0.0.1", port)) {
-            var wishes = new SSLParameters();
-            wishes.setServerNames(List.of(new SNIHostName(name)));
-            wishes.setEndpointIdentificationAlgorithm("HTTPS");
-            socket.setSSLParameters(wishes);
-            socket.startHandshake();
+        // The second connection of TLS 1.2 offers the ticket of the first.
+        for (String version : List.of("TLSv1.3", "TLSv1.2", "TLSv1.2")) {
+            try (var socket = (SSLSocket) client.getSocketFactory().createSocket("127.0.0.1", port)) {
+                var wishes = new SSLParameters();
+                wishes.setProtocols(new String[] {version});
+                wishes.setServerNames(List.of(new SNIHostName(name)));
+                wishes.setEndpointIdentificationAlgorithm("HTTPS");
+                socket.setSSLParameters(wishes);
+                socket.startHandshake();
+            }
         }
     }
 

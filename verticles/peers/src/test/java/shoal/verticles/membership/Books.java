@@ -57,6 +57,7 @@ final class Books {
     static SwarmBook join(SwarmBook inviter, Path store, long serial) throws IOException {
         SwarmBook joined = new SwarmStore(store).admitted(inviter.machine(), admit(inviter, store, serial));
         meet(joined, inviter);
+        meet(inviter, joined);
         return joined;
     }
 

@@ -6,15 +6,18 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.Hash256;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.disk.WriteFaults;
@@ -169,5 +172,19 @@ final class SwarmStoreTest {
         assertFalse(backup.rosters.ledger().entries().getFirst().withdrawn());
         Books.meet(backup, Books.join(desk, directory.resolve("attic"), 2));
         assertTrue(backup.rosters.ledger().entries().getFirst().withdrawn());
+    }
+
+    @Test
+    void theNextSwarmCannotAskForTheRecordsOfTheLast() throws IOException {
+        SwarmBook club = Books.found(directory.resolve("club"));
+        SwarmBook moved = Books.join(club, laptop.store(), 7);
+        var asked = new HashMap<String, RecordNews.Told>();
+        moved.records().keySet().stream()
+                .filter(name -> name.contains("/"))
+                .forEach(name -> asked.put(name, new RecordNews.Told(Hash256.ZERO, ByteBuffer.allocate(0))));
+        var exchange = new RecordExchange(null, moved);
+        assertTrue(exchange.news(desk.self(), asked).hasOffers());
+        assertFalse(exchange.news(club.self(), asked).hasOffers());
+        assertEquals("", Books.contents(new SwarmStore(moved.store()).foundSuccessor(Books.CHARTER)));
     }
 }

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,7 +40,13 @@ import shoal.verticles.driver.MachineDriver;
 final class DiskChores {
     private static final Logger LOG = LoggerFactory.getLogger(DiskChores.class);
 
+    /** A file of {@code up} that has changed gets the time to be hashed at the speed of a slow disk. */
+    private static final long CHECKED_BYTES_PER_SECOND = 10_000_000;
+
+    private static final long NOTICE_SECONDS = 10;
+
     private final Host host;
+    private final Map<Hash256, Long> uncheckedSinceNanos = new ConcurrentHashMap<>();
     private final ModelDisk disk;
     private final PullRuns pulls;
     private final Context context;
@@ -72,6 +79,10 @@ final class DiskChores {
         driver.feed(new Input.Stirred(doubts));
     }
 
+    void fileChanged() {
+        driver.feed(new Input.Changed());
+    }
+
     /** Blocks until a turn has passed that began after this call. */
     void tidy() {
         CompletableFuture.supplyAsync(
@@ -87,11 +98,15 @@ final class DiskChores {
 
     /** It blocks. */
     DiskReport report(long memoryBytes) throws IOException {
+        host.store().sweep();
         List<DiskReport.Pull> running = pulls.reports();
         var held = new LinkedHashMap<Hash256, DiskReport.Held>();
         for (ModelFiles files : DiskKeeper.newest(host.list().listed()).values()) {
             Holding holding = holdings.get(files.root());
-            boolean isHashing = isRestored(files) && disk.mayBeRestored(files.root());
+            boolean isHashing = isRestored(files) ? disk.mayBeRestored(files.root()) : isBeingChecked(files.weights());
+            if (isHashing) {
+                stir(false);
+            }
             held.put(
                     files.root(),
                     isHashing
@@ -113,6 +128,17 @@ final class DiskChores {
                 holdings.values().stream()
                         .flatMap(holding -> holding.waits().stream())
                         .toList());
+    }
+
+    private boolean isBeingChecked(Frame.FileEntry weights) {
+        long bytes = disk.unhashedBytes(weights);
+        if (bytes == 0) {
+            uncheckedSinceNanos.remove(weights.piecesRoot());
+            return false;
+        }
+        long since = uncheckedSinceNanos.computeIfAbsent(weights.piecesRoot(), _ -> System.nanoTime());
+        return Duration.ofNanos(System.nanoTime() - since).toSeconds()
+                <= NOTICE_SECONDS + bytes / CHECKED_BYTES_PER_SECOND;
     }
 
     private List<Frame.FileEntry> besideWeights() {

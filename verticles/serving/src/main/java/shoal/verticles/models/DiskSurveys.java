@@ -7,8 +7,10 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
@@ -61,15 +63,21 @@ final class DiskSurveys {
         this.book = book;
         this.own = own;
         older = new OlderPeers(context, book);
-        heard = new Notes<>(book.models().folder().resolve("disks.json"), Heard[].class);
-        for (Heard each : heard.all()) {
-            bus.tell(
-                    Addresses.PICTURE_NEWS,
-                    new ResidencyInput.Disk(
-                            NodeId.parse(each.machine),
-                            DiskReport.parse(Base64.getDecoder().decode(each.report)),
-                            false));
-        }
+        heard = notes(book);
+        remembered(book)
+                .forEach((machine, report) ->
+                        bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, false)));
+    }
+
+    private static Notes<Heard> notes(SwarmBook book) throws IOException {
+        return new Notes<>(book.models().folder().resolve("disks.json"), Heard[].class);
+    }
+
+    static Map<NodeId, DiskReport> remembered(SwarmBook book) throws IOException {
+        return notes(book).all().stream()
+                .collect(Collectors.toMap(
+                        each -> NodeId.parse(each.machine),
+                        each -> DiskReport.parse(Base64.getDecoder().decode(each.report))));
     }
 
     /** On the context. */
@@ -104,16 +112,8 @@ final class DiskSurveys {
         return bus.await(bus.picture(false)).survey(list);
     }
 
-    /** What the other members have said last, without asking them. It blocks on the own disk. */
-    Survey lastSurvey() throws Exception {
-        ModelList list = book.models().list();
-        tell(book.machine(), own.call());
-        return bus.await(bus.picture(false)).survey(list);
-    }
-
-    private boolean tell(NodeId machine, DiskReport report) {
+    private void tell(NodeId machine, DiskReport report) {
         bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, true));
-        return true;
     }
 
     /** The picture says for whom it is worth waiting. */
@@ -124,7 +124,7 @@ final class DiskSurveys {
             asked.put(
                     id,
                     id.equals(book.machine())
-                            ? context.executeBlocking(() -> tell(id, own.call()), false)
+                            ? context.executeBlocking(() -> note(id, own.call()), false)
                             : peers.connect(id)
                                     .compose(peer -> exchange(peer, false))
                                     .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS));
@@ -153,7 +153,7 @@ final class DiskSurveys {
 
     /** The report is made first, so that a pull that it lacks is in the list. */
     private Frame.Models news(PeerConnection peer, boolean differs) throws Exception {
-        return older.models(peer, own.call(), differs);
+        return older.models(peer, note(book.machine(), own.call()), differs);
     }
 
     /** Returns whether the peer's list still differs. */
@@ -163,18 +163,23 @@ final class DiskSurveys {
         }
         boolean differs = older.hear(peer, news);
         if (book.roster().member(peer.id()).isPresent()) {
-            DiskReport report = DiskReport.parse(Frame.copy(news.disk()));
-            tell(peer.id(), report);
-            if (report.held().stream().allMatch(file -> file.owedBytes() == 0)) {
-                String id = peer.id().toHex();
-                heard.replace(
-                        each -> each.machine.equals(id),
-                        new Heard(
-                                id,
-                                Base64.getEncoder()
-                                        .encodeToString(new DiskReport(0, 0, report.held(), List.of()).toBytes())));
-            }
+            note(peer.id(), DiskReport.parse(Frame.copy(news.disk())));
         }
         return differs;
+    }
+
+    /** It blocks. */
+    private DiskReport note(NodeId machine, DiskReport report) {
+        tell(machine, report);
+        if (report.held().stream().allMatch(file -> file.owedBytes() == 0)) {
+            String id = machine.toHex();
+            heard.replace(
+                    each -> each.machine.equals(id),
+                    new Heard(
+                            id,
+                            Base64.getEncoder()
+                                    .encodeToString(new DiskReport(0, 0, report.held(), List.of()).toBytes())));
+        }
+        return report;
     }
 }

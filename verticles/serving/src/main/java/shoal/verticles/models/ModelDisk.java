@@ -40,6 +40,7 @@ import shoal.verticles.disk.FileLink;
 import shoal.verticles.hub.OwnDownloads;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.progress.Progress;
+import shoal.verticles.store.GgufLength;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.JoinedFile;
 import shoal.verticles.store.ShardStore;
@@ -229,6 +230,23 @@ final class ModelDisk {
         return !unrestored.contains(root)
                 && !hasWhole(root)
                 && claimsOf(root).stream().anyMatch(ModelDisk::isHere);
+    }
+
+    /** How much the piece server has yet to hash behind the link of {@code up} for these weights. It leaves a file alone that is cut short. */
+    long unhashedBytes(Frame.FileEntry weights) {
+        Path link = book.namedLinks().resolve(weights.name());
+        if (store.find(weights.piecesRoot()).isPresent()
+                || store.list().stream()
+                        .anyMatch(other ->
+                                other.isWhole() && other.metainfo().name().equals(weights.name()))) {
+            return 0;
+        }
+        try {
+            GgufLength.requireAll(link, Files.size(link));
+            return Files.size(link);
+        } catch (IOException notWhole) {
+            return 0;
+        }
     }
 
     private static boolean isHere(Claim claim) {

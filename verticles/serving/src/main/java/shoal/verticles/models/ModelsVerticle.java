@@ -15,7 +15,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.models.Delivery;
 import shoal.codec.models.DiskKeeper;
-import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Survey;
@@ -109,9 +108,14 @@ public final class ModelsVerticle extends VerticleBase {
                         ? onThread(() -> disks.survey().limits(files))
                         : Future.succeededFuture(Map.<NodeId, List<LayerRange>>of()));
         bus.listen(Addresses.FETCH_BEGUN, news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot())));
-        bus.listen(Addresses.FILE_SEEDED, _ -> keeper.stir(false));
-        bus.answerLocally(Addresses.WHY_LOST, file -> onThread(() -> whyLost(file)));
-        bus.listen(Addresses.FILE_GONE, _ -> changed(false));
+        bus.listen(Addresses.FILE_SEEDED, _ -> changed(false));
+        var supplies = new Supplies(host, peers, disks);
+        bus.answerLocally(Addresses.SUPPLY, file -> onThread(() -> supplies.of(file)));
+        bus.answerLocally(Addresses.COPIES, _ -> onThread(() -> ModelCopies.of(book.models(), disks.survey())));
+        bus.listen(Addresses.FILE_GONE, _ -> {
+            keeper.fileChanged();
+            changed(true);
+        });
         bus.listen(Addresses.FILE_DAMAGED, _ -> changed(true));
         peers.onPeer(peer -> {
             if (peer.id().equals(book.owner()) && peer.role() == Role.RENDEZVOUS) {
@@ -126,21 +130,6 @@ public final class ModelsVerticle extends VerticleBase {
     private void changed(boolean doubts) {
         disks.spread();
         keeper.stir(doubts);
-    }
-
-    /** The members are asked only to confirm it. A model of {@code up} is found by its name, whatever the list says of its files. */
-    private String whyLost(String file) throws Exception {
-        for (ModelEntry entry : host.list().listed()) {
-            if (entry.file().equals(file)
-                    && !book.roster().charter().models().contains(file)
-                    && entry.files() instanceof ModelFiles files) {
-                if (host.disk().mayBeRestored(files.root())) {
-                    keeper.tidy(); // It hashes the file.
-                }
-                return disks.lastSurvey().isLost(files) && disks.survey().isLost(files) ? Survey.LOST : "";
-            }
-        }
-        return "";
     }
 
     private boolean addToList() throws IOException {

@@ -10,6 +10,7 @@ import java.util.Deque;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.Supply;
 import shoal.codec.residency.Report;
 import shoal.codec.residency.Residency;
 import shoal.codec.residency.ResidencyEffect;
@@ -45,7 +46,7 @@ public final class SwarmStateVerticle extends VerticleBase {
     public SwarmStateVerticle(Peers peers, CommandBus bus, Profile profile, long memoryBytes) {
         this.peers = peers;
         this.bus = bus;
-        residency = new Residency(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes);
+        residency = new Residency(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes).watchingFiles();
         polled = new PolledCoordinators(peers, bus, profile, this::picture, this::feed);
     }
 
@@ -130,6 +131,10 @@ public final class SwarmStateVerticle extends VerticleBase {
         switch (effect) {
             case ResidencyEffect.Exchange(NodeId with, Report report) -> call(with, peer -> exchange(peer, report));
             case ResidencyEffect.Probe(NodeId machine) -> call(machine, this::ping);
+            case ResidencyEffect.AskSupply(String file) ->
+                bus.ask(Addresses.SUPPLY, file)
+                        .otherwise(Supply.AT_HAND)
+                        .onSuccess(supply -> feed(new ResidencyInput.Supplied(file, supply)));
             case ResidencyEffect.Confirmed() -> looks.removeFirst().complete();
             case ResidencyEffect.Start _,
                     ResidencyEffect.Steer _,

@@ -12,6 +12,8 @@ import shoal.codec.metainfo.TorrentFileFuzz;
 import shoal.codec.tracker.AnnounceFuzz;
 import shoal.codec.utp.UtpFuzz;
 import shoal.codec.wire.FrameFuzz;
+import shoal.verticles.identity.PemFuzz;
+import shoal.verticles.lan.NameFuzz;
 import shoal.verticles.lan.RouterFuzz;
 import shoal.verticles.mesh.MeshFuzz;
 import shoal.verticles.mesh.RecordFuzz;
@@ -29,6 +31,7 @@ enum Target {
     WIRE(() -> List.of(new PeerWireFuzz(), new MseFuzz(), new UtpFuzz())),
     DISCOVERY(() -> List.of(new MainlineFuzz(), new TrackerFuzz(), new AnnounceFuzz(), new TabFuzz())),
     PORTS(() -> List.of(new DatagramFuzz(), new MeshFuzz(), new RouterFuzz(), new RouterFuzz.Upnp())),
+    NAMES(() -> List.of(new NameFuzz(), new PemFuzz())),
     SESSIONS(() -> List.of(new DhtFuzz(), new RelayFuzz(), new RecordFuzz()));
 
     final Callable<List<Fuzzed>> parsers;

@@ -20,6 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.OwnOrigins;
+import shoal.verticles.api.http.Visitors;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -71,14 +72,14 @@ public final class Entrance implements OwnOrigins {
     }
 
     public void mount(Router router) {
-        new EntranceRoutes(bus, () -> known).mount(router);
+        new EntranceRoutes(bus, profile.api(), () -> known).mount(router);
     }
 
     /** @param plainPort on which {@code api.host} serves that router already */
-    public Future<?> start(Handler<HttpServerRequest> router, int plainPort) {
+    public Future<?> start(Handler<HttpServerRequest> router, Visitors visitors, int plainPort) {
         var planner = new EntrancePlanner(profile, plainPort, machine != null, this::facts);
         driver = new MachineDriver<>(vertx, planner, new EntranceInput.Tick(), this::carryOut);
-        listeners = new Listeners(vertx, router, keys);
+        listeners = new Listeners(visitors, router, keys);
         Context loop = vertx.getOrCreateContext();
         Runnable wake = () -> loop.runOnContext(_ -> wake());
         keys.onChange(wake);

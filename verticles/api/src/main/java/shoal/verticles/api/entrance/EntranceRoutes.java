@@ -9,14 +9,16 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import shoal.codec.base.NodeId;
 import shoal.codec.residency.SwarmPicture;
+import shoal.verticles.api.http.Access;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Tells a device where HTTPS is and which authority it needs, and a page where else it can ask. */
-record EntranceRoutes(CommandBus bus, Supplier<SwarmOrigins> known) {
+record EntranceRoutes(CommandBus bus, Profile.Api api, Supplier<SwarmOrigins> known) {
     void mount(Router router) {
         router.get("/v1/shoal/entrance").handler(this::entrance);
         router.get("/authority.crt").handler(this::authority);
@@ -26,7 +28,13 @@ record EntranceRoutes(CommandBus bus, Supplier<SwarmOrigins> known) {
     private void entrance(RoutingContext request) {
         Local.Entrance now = known.get().entrance();
         request.response().putHeader("Cache-Control", "no-store");
-        Replies.write(request, 200, Replies.object().put("secure", now.secure()).put("fingerprint", now.fingerprint()));
+        boolean offers = !new Access(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
+        Replies.write(
+                request,
+                200,
+                Replies.object()
+                        .put("secure", offers ? now.secure() : null)
+                        .put("fingerprint", offers ? now.fingerprint() : null));
     }
 
     /** By this type iOS offers to install it. */
@@ -44,6 +52,15 @@ record EntranceRoutes(CommandBus bus, Supplier<SwarmOrigins> known) {
     private void origins(RoutingContext request) {
         SwarmOrigins now = known.get();
         HttpServerRequest http = request.request();
+        request.response().putHeader("Cache-Control", "no-store");
+        if (new Access(api).isFromProxy(http)) {
+            // Its client may be in another network, where the home's addresses are somebody else's.
+            Replies.write(
+                    request,
+                    200,
+                    Replies.object().set("origins", Replies.object().arrayNode()));
+            return;
+        }
         // The address of this request is known to work, but the shared name may mean another machine next time.
         Stream<String> asked = Stream.ofNullable(http.authority())
                 .filter(host -> now.names() == null
@@ -55,7 +72,7 @@ record EntranceRoutes(CommandBus bus, Supplier<SwarmOrigins> known) {
         living.onFailure(request::fail).onSuccess(isOn -> {
             ObjectNode json = Replies.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);
-            request.response().putHeader("Cache-Control", "no-store");
+            now.origins(http.isSSL(), _ -> true).distinct().forEach(json.putArray("members")::add);
             Replies.write(request, 200, json);
         });
     }

@@ -3,7 +3,6 @@ package shoal.verticles.api.entrance;
 import io.vertx.core.AsyncResult;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
-import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
@@ -15,6 +14,7 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.api.http.Visitors;
 import shoal.verticles.identity.ServerKeys;
 
 /** The HTTP servers beside the one on {@code api.host}. One event loop, and one change at a time. */
@@ -25,14 +25,14 @@ final class Listeners {
     /** @param port the wanted one; HTTPS takes the next free one */
     record Place(String host, int port, boolean isSecure) {}
 
-    private final Vertx vertx;
+    private final Visitors visitors;
     private final Handler<HttpServerRequest> router;
     private final ServerKeys keys;
     private final Map<Place, HttpServer> open = new HashMap<>();
     private final Map<Place, String> troubles = new LinkedHashMap<>();
 
-    Listeners(Vertx vertx, Handler<HttpServerRequest> router, ServerKeys keys) {
-        this.vertx = vertx;
+    Listeners(Visitors visitors, Handler<HttpServerRequest> router, ServerKeys keys) {
+        this.visitors = visitors;
         this.router = router;
         this.keys = keys;
     }
@@ -57,7 +57,7 @@ final class Listeners {
 
     private Future<HttpServer> listen(Place place, int port) {
         var options = new HttpServerOptions();
-        return vertx.createHttpServer(place.isSecure ? keys.secure(options) : options)
+        return visitors.server(place.isSecure ? keys.secure(options) : options, false)
                 // A device that lacks the authority ends each handshake.
                 .exceptionHandler(failure -> LOG.debug("a connection failed: {}", failure.toString()))
                 .requestHandler(router)

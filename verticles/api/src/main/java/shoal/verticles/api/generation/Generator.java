@@ -60,6 +60,12 @@ public final class Generator {
     public ModelRouter.Route route(BiFunction<ObjectNode, Warnings, Translation> translator) {
         return (request, body, model) -> {
             boolean receipt = Fields.flag(body, "receipt");
+            if (receipt && model.preset().changesAnswers() && models.pictures().withholdsTexts(request)) {
+                throw ApiException.of(
+                        403,
+                        "permission_error",
+                        "a receipt has the model's system prompt, which a private swarm keeps from its members. Ask without one, or on the owner's machine");
+            }
             ModelPreset preset = models.pictures().presetOf(model);
             return check(request, body)
                     .compose(warnings -> bodies.onWorker(

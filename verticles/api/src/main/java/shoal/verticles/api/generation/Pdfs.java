@@ -5,6 +5,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
 import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.stream.Stream;
@@ -34,6 +35,9 @@ public final class Pdfs {
     private static final int KEPT_FILES = 1024;
     private static final int MAX_NAME = 128;
 
+    /** The machine may only have been busy. */
+    private static final Duration SLOW_FILE_KEPT = Duration.ofMinutes(3);
+
     /** A quick answer would tell that somebody has sent the same file, so each scope has its own entry. */
     private record Key(String scope, Hash256 hash) {}
 
@@ -53,6 +57,7 @@ public final class Pdfs {
         }
     }
 
+    private final Vertx vertx;
     private final JsonBodies bodies;
     private final Pictures pictures;
     private final WorkerExecutor readers;
@@ -61,6 +66,7 @@ public final class Pdfs {
     private long keptChars;
 
     Pdfs(Vertx vertx, JsonBodies bodies, Pictures pictures) {
+        this.vertx = vertx;
         this.bodies = bodies;
         this.pictures = pictures;
         readers = vertx.createSharedWorkerExecutor("pdf-reader", READERS);
@@ -147,10 +153,13 @@ public final class Pdfs {
         }
     }
 
-    /** A file that was too slow is kept as that, or each later turn of its conversation would wait for it again. */
+    /** A file that was too slow is kept as that for a while, or each later turn of its conversation would wait for it again. */
     private PdfReader.Reading keep(Key key, PdfReader.Reading reading) {
         if (kept.putIfAbsent(key, reading) == null) {
             keptChars += reading.text().length();
+            if (reading.fault() == PdfFault.TIME) {
+                vertx.setTimer(SLOW_FILE_KEPT.toMillis(), _ -> kept.remove(key, reading));
+            }
         }
         while (keptChars > KEPT_CHARS || kept.size() > KEPT_FILES) {
             keptChars -= kept.pollFirstEntry().getValue().text().length();

@@ -3,6 +3,7 @@ package shoal.verticles.api.http;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.http.HttpVersion;
 import io.vertx.ext.web.RoutingContext;
 import java.net.InetAddress;
 import java.util.List;
@@ -21,10 +22,12 @@ public final class Access {
     private static final Set<String> CONTAINER_HOSTS =
             Set.of("host.docker.internal", "gateway.docker.internal", "host.containers.internal");
 
-    private static final List<String> PROXY_HEADERS = List.of("Forwarded", "X-Forwarded-For", "X-Real-IP");
+    private static final List<String> PROXY_HEADERS =
+            List.of("Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP", "Via");
 
     private static final String OF_SWARM = "of swarm";
 
+    private final Profile.Api settings;
     private final OwnOrigins swarm;
     private final boolean loopback;
     private final String apiHost;
@@ -36,6 +39,7 @@ public final class Access {
     }
 
     public Access(Profile.Api settings, OwnOrigins swarm) {
+        this.settings = settings;
         this.swarm = swarm;
         loopback = settings.isLoopback();
         apiHost = plain(settings.host());
@@ -46,13 +50,19 @@ public final class Access {
     /** Any web page can point its own host name at loopback (DNS rebinding), but it cannot choose the Host header. */
     public void checkHost(RoutingContext request) {
         var authority = request.request().authority();
-        if (loopback && (authority == null || !isOwn(authority.host()))) {
+        if (loopback && !isFromProxy(request.request()) && (authority == null || !isOwn(authority.host()))) {
             throw ApiException.of(
                     403,
                     "host_not_allowed",
                     "this server answers to localhost, not to " + authority + "; add that name to api.hosts");
         }
         request.next();
+    }
+
+    /** Whether it has come to {@code api.proxyPort}. Nothing there goes without a key, so any name may lead to it. */
+    public boolean isFromProxy(HttpServerRequest http) {
+        return settings.proxyPort() instanceof Integer port
+                && http.localAddress().port() == port;
     }
 
     private static String plain(String host) {
@@ -122,9 +132,13 @@ public final class Access {
     boolean isFromHere(HttpServerRequest http) {
         var authority = http.authority();
         String from = http.remoteAddress() == null ? null : http.remoteAddress().hostAddress();
+        // A bare proxy_pass adds no header, and puts this server's own address into Host.
+        boolean isBareNginx = http.version() == HttpVersion.HTTP_1_0 && "close".equals(http.getHeader("Connection"));
         if (authority == null
                 || from == null
                 || http.isSSL()
+                || isFromProxy(http)
+                || isBareNginx
                 || PROXY_HEADERS.stream().anyMatch(http.headers()::contains)) {
             return false;
         }

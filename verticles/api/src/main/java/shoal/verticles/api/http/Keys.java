@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -73,6 +74,16 @@ public final class Keys {
 
     /** Runs the action, at once or after a guesser's wait, if the request may pass. Else the request fails. */
     void admit(RoutingContext request, Runnable action) {
+        judge(request, action, isWrong -> request.fail(refusal(isWrong)));
+    }
+
+    /** For a route that answers anybody, and tells more to those who may pass. */
+    public void recognise(RoutingContext request, Consumer<Boolean> answer) {
+        judge(request, () -> answer.accept(true), _ -> answer.accept(false));
+    }
+
+    /** @param refuse is told whether a key was sent */
+    private void judge(RoutingContext request, Runnable action, Consumer<Boolean> refuse) {
         HttpServerRequest http = request.request();
         Matcher bearer = BEARER.matcher(Objects.requireNonNullElse(http.getHeader("Authorization"), ""));
         List<String> sent = Stream.of(bearer.matches() ? bearer.group(1) : null, http.getHeader("X-Api-Key"))
@@ -90,9 +101,9 @@ public final class Keys {
         } else if (needsNoKey(http) && (people == null || sent.stream().noneMatch(Secrets::looksLikeKey))) {
             action.run();
         } else if (sent.isEmpty()) {
-            throw refusal(false);
+            refuse.accept(false);
         } else {
-            slowly(request, String.join(" ", sent), () -> request.fail(refusal(true)));
+            slowly(request, String.join(" ", sent), () -> refuse.accept(true));
         }
     }
 
@@ -114,6 +125,9 @@ public final class Keys {
 
     /** A tunnel may bring anybody to a machine's HTTPS port, and a container's own user comes from a bridge. */
     private boolean needsNoKey(HttpServerRequest http) {
+        if (access.isFromProxy(http)) {
+            return false;
+        }
         boolean isOwnUser = LocalProof.isOfUserOrPage(localSecret, http.getHeader(LocalProof.HEADER));
         if (key != null) {
             return isOwnUser && access.isFromHere(http);

@@ -55,9 +55,11 @@ public final class RouteRights {
 
     private final LocalSecret localSecret;
     private final Keys keys;
+    private final Visitors visitors;
     private final Profile.Api settings;
 
-    public RouteRights(LocalSecret localSecret, Keys keys, Profile.Api settings) {
+    public RouteRights(LocalSecret localSecret, Keys keys, Visitors visitors, Profile.Api settings) {
+        this.visitors = visitors;
         this.localSecret = localSecret;
         this.keys = keys;
         this.settings = settings;
@@ -92,7 +94,11 @@ public final class RouteRights {
         if (caller == Caller.ANYBODY) {
             pass(request, caller);
         } else {
-            keys.admit(request, () -> pass(request, caller));
+            keys.admit(request, () -> {
+                visitors.release(request.request().connection());
+                request.response().putHeader("X-Accel-Buffering", "no"); // Else nginx holds a stream back.
+                pass(request, caller);
+            });
         }
     }
 

@@ -28,6 +28,7 @@ public final class SameOrigin {
         }
         // After DNS rebinding a foreign page has this origin, but not the key.
         return (api.keyFile() != null
+                        || new Access(api).isFromProxy(http)
                         || OWN_NAME.matcher(authority.host()).matches()
                         || new Access(api).isOwn(authority.host()))
                 && (site != null

@@ -7,11 +7,14 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.ref.SoftReference;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Visitors;
 
 /** Serves the page's files from the jar. They hold no data, so they need no key. */
 public final class PageFiles {
@@ -41,10 +44,20 @@ public final class PageFiles {
     /** A build takes it from npm, where that is installed. */
     public static final boolean HAS_WLLAMA = PageFiles.class.getResource("/page/lib/wllama/wllama.wasm") != null;
 
+    /** A download holds one such part at a time. */
+    private static final int PART_BYTES = 32 << 10;
+
     private final Supplier<List<String>> sources;
+    private final Visitors visitors;
+
+    /** All downloads of a file share one copy, which the JVM may drop once they have ended. */
+    private final Map<String, SoftReference<Content>> contents = new HashMap<>();
+
+    private record Content(Buffer bytes, String tag) {}
 
     /** @param sources where else the page may connect at present, as sources of a security policy */
-    public PageFiles(Supplier<List<String>> sources) {
+    public PageFiles(Visitors visitors, Supplier<List<String>> sources) {
+        this.visitors = visitors;
         this.sources = sources;
     }
 
@@ -53,7 +66,7 @@ public final class PageFiles {
         router.get("/join").handler(request -> send(request, "join.html"));
         router.getWithRegex("/page/(?<name>[a-z\\d-]+\\.(?:css|js|json|svg|png))")
                 .handler(request -> send(request, request.pathParam("name")));
-        router.getWithRegex("/page/(?<name>lib/[\\w/-]+(?:\\.min|\\.umd)?\\.(?:css|js|wasm|woff2))")
+        router.getWithRegex("/page/(?<name>lib(?:/[\\w-]+)+(?:\\.min|\\.umd)?\\.(?:css|js|wasm|woff2))")
                 .handler(request -> send(request, request.pathParam("name")));
         router.getWithRegex("/page/(?<name>peer/[a-z-]+\\.js)").handler(request -> {
             request.response().putHeader("Access-Control-Allow-Origin", "*"); // Any page may import the module.
@@ -65,10 +78,10 @@ public final class PageFiles {
         request.vertx()
                 .executeBlocking(() -> read("/page/" + name), false)
                 .onFailure(request::fail)
-                .onSuccess(bytes -> write(request, name, bytes));
+                .onSuccess(content -> write(request, name, content));
     }
 
-    private void write(RoutingContext request, String name, byte[] bytes) {
+    private void write(RoutingContext request, String name, Content content) {
         HttpServerResponse response = request.response()
                 .putHeader("Content-Type", TYPES.get(name.substring(name.lastIndexOf('.') + 1)))
                 .putHeader(
@@ -85,24 +98,43 @@ public final class PageFiles {
         }
         // A page's policy changes while its bytes do not, so a page is always sent.
         if (!name.endsWith(".html")) {
-            var checksum = new CRC32C();
-            checksum.update(bytes);
-            String tag = "\"" + bytes.length + "-" + checksum.getValue() + "\"";
+            String tag = content.tag;
             response.putHeader("ETag", tag);
             if (tag.equals(request.request().getHeader("If-None-Match"))) {
                 response.setStatusCode(304).end();
                 return;
             }
         }
-        response.end(Buffer.buffer(bytes));
+        response.putHeader("Content-Length", String.valueOf(content.bytes.length()));
+        writeFrom(0, content, request);
     }
 
-    private static byte[] read(String resource) throws IOException {
+    private void writeFrom(int first, Content content, RoutingContext request) {
+        visitors.advanced(request.request().connection());
+        int end = Math.min(first + PART_BYTES, content.bytes.length());
+        if (first == end) {
+            request.response().end();
+        } else {
+            request.response()
+                    .write(content.bytes.slice(first, end))
+                    .onSuccess(_ -> request.vertx().runOnContext(_ -> writeFrom(end, content, request)));
+        }
+    }
+
+    private synchronized Content read(String resource) throws IOException {
+        if (contents.get(resource) instanceof SoftReference<Content> kept && kept.get() instanceof Content known) {
+            return known;
+        }
         try (InputStream in = PageFiles.class.getResourceAsStream(resource)) {
             if (in == null) {
                 throw ApiException.notFound("there is no file " + resource);
             }
-            return in.readAllBytes();
+            byte[] bytes = in.readAllBytes();
+            var checksum = new CRC32C();
+            checksum.update(bytes);
+            var content = new Content(Buffer.buffer(bytes), "\"" + bytes.length + "-" + checksum.getValue() + "\"");
+            contents.put(resource, new SoftReference<>(content));
+            return content;
         }
     }
 }

@@ -3,10 +3,12 @@ package shoal.verticles.api.routing;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.RoutingContext;
 import java.nio.ByteBuffer;
 import java.util.function.IntPredicate;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.verticles.api.http.ApiException;
 import shoal.verticles.peer.FrameStream;
 
 /** One request that another coordinator answers. */
@@ -35,6 +37,15 @@ final class HandedOn {
             broken();
         }
         close();
+    }
+
+    /** Ends a request that waits in vain. Its answer may have begun, but only with comments or whole events. */
+    void refuse(RoutingContext request, String why) {
+        if (!over) {
+            close();
+            taken.tryComplete(true);
+            request.fail(ApiException.notReady(why));
+        }
     }
 
     void begin(Frame.DoorAsk ask) {

@@ -1,8 +1,14 @@
 package shoal.verticles.api.routing;
 
 import io.vertx.ext.web.RoutingContext;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.verticles.api.http.ApiException;
@@ -16,6 +22,12 @@ public final class Meter {
     private static final int BOOKED_TOGETHER = 16;
 
     private final @Nullable PeopleBook people;
+
+    /** The answers that have begun, the oldest first. */
+    private final Set<Tab> running = new LinkedHashSet<>();
+
+    /** By person. It stands in for the cache where a request ends before its coordinator has told of that. */
+    private final Map<Long, List<Integer>> lastPrompts = new HashMap<>();
 
     /** @param people null in a role's process */
     public Meter(@Nullable PeopleBook people) {
@@ -47,43 +59,76 @@ public final class Meter {
         return new Tab(Person.idOf(user));
     }
 
-    /** One job's tokens. A prompt is counted at the end, when it is known how much of it came from the cache. */
+    /** One job's tokens. A prompt is counted once it is known how much of it came from the cache. */
     final class Tab {
         private final OptionalLong person;
-        private int promptTokens;
+        private List<Integer> unbookedPrompt = List.of();
         private int unbooked;
 
         private Tab(OptionalLong person) {
             this.person = person;
         }
 
-        /** Ask it before the first token: many requests may have been accepted while tokens were left. An answer that has begun ends whole. */
+        /** Ask it before the first token: many requests may have been accepted while tokens were left.  */
         @Nullable
         String refusal() {
             return person.isPresent() ? Meter.this.refusal(person.getAsLong()) : null;
         }
 
+        /** Of a person's answers, only the oldest runs over the limit to its end. */
+        boolean mustEnd() {
+            return unbooked == 0
+                    && refusal() != null
+                    && running.stream()
+                            .filter(other -> other.person.equals(person))
+                            .findFirst()
+                            .filter(this::equals)
+                            .isEmpty();
+        }
+
         void hear(Local news) {
             switch (news) {
-                case Local.GenerationAccepted accepted -> promptTokens = accepted.promptTokens();
-                case Local.GenerationNews.Piece _ -> {
+                case Local.GenerationAccepted accepted ->
+                    unbookedPrompt = accepted.prompt().ids();
+                case Local.GenerationNews.Piece piece -> {
+                    running.add(this);
+                    if (piece.cachedTokens() >= 0) {
+                        bookPrompt(piece.cachedTokens());
+                    }
                     if (++unbooked == BOOKED_TOGETHER) {
                         count(0);
                     }
                 }
                 case Local.Embedded vectors -> count(vectors.tokens());
                 case Local.GenerationNews.Ended ended -> {
-                    promptTokens -= ended.cachedTokens();
+                    bookPrompt(ended.cachedTokens());
                     close();
                 }
-                case Local.GenerationNews.Broken _ -> promptTokens = 0; // The swarm has failed, not the person.
+                case Local.GenerationNews.Broken _ -> {
+                    unbookedPrompt = List.of(); // The swarm has failed, not the person.
+                    close();
+                }
                 default -> {}
             }
         }
 
         void close() {
-            count(promptTokens);
-            promptTokens = 0;
+            running.remove(this);
+            List<Integer> last =
+                    person.isPresent() ? lastPrompts.getOrDefault(person.getAsLong(), List.of()) : List.of();
+            bookPrompt((int) IntStream.range(0, Math.min(last.size(), unbookedPrompt.size()))
+                    .takeWhile(at -> last.get(at).equals(unbookedPrompt.get(at)))
+                    .count());
+            count(0);
+        }
+
+        private void bookPrompt(int cached) {
+            if (!unbookedPrompt.isEmpty() && people != null && person.isPresent()) {
+                lastPrompts.put(person.getAsLong(), unbookedPrompt);
+                lastPrompts.keySet().retainAll(people.all().persons().keySet());
+                count(Math.max(0, unbookedPrompt.size() - cached));
+            }
+            unbookedPrompt = List.of();
         }
 
         private void count(long more) {

@@ -117,6 +117,9 @@ public final class ModelRouter {
                                 : "");
         var answer = new OwnedAnswer(proxy, own, model, job, tab, client, why -> awaited.accept(pictures.spell(why)));
         answer.begin(request == null ? proxy.own() : request.get(FIRST, proxy.own()));
+        if (request != null) {
+            OnDemand.refusalOf(request).onSuccess(answer::refuse);
+        }
         return answer;
     }
 
@@ -142,9 +145,9 @@ public final class ModelRouter {
                                             pictures::spell)
                                     : Future.succeededFuture(Optional.<NodeId>empty()))
                             .compose(replica -> new Dispatch(request, body, route)
-                                    .begin(
-                                            new Routing.Wish(model.file(), isJob, replica.orElse(null), Set.of()),
-                                            loads));
+                                    .begin(new Routing.Wish(model.file(), isJob, replica.orElse(null), Set.of()))
+                                    .recover(failure ->
+                                            loads ? demand.blameFiles(model, failure) : Future.failedFuture(failure)));
                 });
     }
 
@@ -162,18 +165,16 @@ public final class ModelRouter {
             this.route = route;
         }
 
-        Future<Boolean> begin(Routing.Wish wish, boolean isListed) {
+        Future<Boolean> begin(Routing.Wish wish) {
             return pictures.of(request, false).compose(swarm -> {
                 sinceNanos = System.nanoTime();
                 ModelCard model = swarm.model(wish.file());
                 return model.ready()
                         ? follow(swarm, wish, false)
-                        : (isListed ? demand.requireFiles(model) : Future.succeededFuture(model))
-                                .compose(_ -> wake(swarm, model).otherwise(false))
-                                .compose(_ -> {
-                                    sinceNanos = System.nanoTime();
-                                    return look(wish, false);
-                                });
+                        : wake(swarm, model).otherwise(false).compose(_ -> {
+                            sinceNanos = System.nanoTime();
+                            return look(wish, false);
+                        });
             });
         }
 
@@ -191,6 +192,9 @@ public final class ModelRouter {
 
         /** Only a confirmed picture refuses. The machine that has handed a request on does the waiting. */
         private Future<Boolean> follow(SwarmPicture swarm, Routing.Wish wish, boolean confirmed) {
+            if (OnDemand.refusalOf(request).result() instanceof String why) {
+                return Future.failedFuture(ApiException.notReady(why));
+            }
             boolean mayWait =
                     !pictures.isForwarded(request) && !request.response().closed();
             Duration waited = mayWait ? Duration.ofNanos(System.nanoTime() - sinceNanos) : Routing.TAKE_OVER;

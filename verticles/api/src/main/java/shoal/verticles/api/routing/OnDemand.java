@@ -9,9 +9,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.models.Supply;
 import shoal.codec.people.Person;
 import shoal.codec.residency.Affinity;
 import shoal.codec.residency.Demand;
@@ -34,7 +36,7 @@ public final class OnDemand {
 
     private static final long POLL_MILLIS = 20;
     private static final int MOST_POLLS = 250;
-    private static final long LOOK_AT_FILES_MILLIS = 2000;
+    private static final String REFUSAL = "refusal";
 
     private final CommandBus bus;
     private final boolean isOn;
@@ -46,6 +48,7 @@ public final class OnDemand {
 
     private static final class Waiter {
         final Promise<Optional<NodeId>> admitted = Promise.promise();
+        final Promise<String> refusal = Promise.promise();
         final UnaryOperator<String> spell;
         String why = "";
 
@@ -102,21 +105,14 @@ public final class OnDemand {
             }
         });
         waiting.put(wish.request(), waiter);
-        long looks = request.vertx()
-                .setPeriodic(
-                        LOOK_AT_FILES_MILLIS,
-                        _ -> bus.picture(false)
-                                .compose(swarm -> requireFiles(swarm.model(model.file())))
-                                .onFailure(waiter.admitted::tryFail));
+        request.put(REFUSAL, waiter.refusal.future());
         request.addEndHandler(_ -> {
-            request.vertx().cancelTimer(looks);
             silence.stop();
             waiting.remove(wish.request());
             bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(wish.request()));
         });
         bus.tell(Addresses.PICTURE_NEWS, wish);
         return waiter.admitted.future().andThen(_ -> {
-            request.vertx().cancelTimer(looks);
             silence.stop();
             tellWhy(request, waiter);
         });
@@ -131,16 +127,22 @@ public final class OnDemand {
         return keepAliveSeconds < 0 ? Demand.FOREVER : keepAliveSeconds * 1000L;
     }
 
-    /** Fails for a model that is not ready and has lost its files. Its machines would wait for ever for one that has them. */
-    Future<ModelCard> requireFiles(ModelCard model) {
-        return model.ready()
-                ? Future.succeededFuture(model)
-                : bus.ask(Addresses.WHY_LOST, model.file())
-                        .otherwise("")
-                        .compose(why -> why.isEmpty()
-                                ? Future.succeededFuture(model)
-                                : Future.failedFuture(
-                                        ApiException.notReady(model.name() + " cannot be loaded: " + why)));
+    /** Completes with the reason if an admitted request turns out to wait in vain; else never. */
+    static Future<String> refusalOf(RoutingContext request) {
+        return request.get(REFUSAL, Promise.<String>promise().future());
+    }
+
+    /** A coordinator takes a node that has lost its file for one that is gone, and would send the user to switch it on. */
+    <T> Future<T> blameFiles(ModelCard model, Throwable failure) {
+        return !(failure instanceof ApiException refused && refused.status() == 503)
+                ? Future.failedFuture(failure)
+                : bus.ask(Addresses.SUPPLY, model.file())
+                        .timeout(1, TimeUnit.SECONDS)
+                        .otherwise(Supply.AT_HAND)
+                        .compose(supply -> Future.failedFuture(
+                                supply.kind() == Supply.Kind.LOST
+                                        ? ApiException.notReady(supply.refusalOf(model.name()))
+                                        : failure));
     }
 
     private static void tellWhy(RoutingContext request, Waiter waiter) {
@@ -154,11 +156,12 @@ public final class OnDemand {
                 && waiting.get(request) instanceof Waiter waiter) {
             waiter.why = waiter.spell.apply(why);
         } else if (news instanceof ResidencyEffect.Admit(long request, NodeId at)
-                && waiting.remove(request) instanceof Waiter waiter) {
+                && waiting.get(request) instanceof Waiter waiter) {
             waiter.admitted.tryComplete(Optional.ofNullable(at));
         } else if (news instanceof ResidencyEffect.Refuse(long request, String why)
                 && waiting.remove(request) instanceof Waiter waiter) {
             waiter.admitted.tryFail(ApiException.notReady(why));
+            waiter.refusal.complete(why);
         }
     }
 

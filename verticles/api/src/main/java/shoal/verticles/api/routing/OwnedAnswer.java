@@ -36,6 +36,8 @@ public final class OwnedAnswer {
     private boolean hasBegun;
     private boolean hasMoved;
     private boolean cancelled;
+    private boolean hasEnded;
+    private boolean isCutShort;
     private int tokens;
     private long spokeNanos = System.nanoTime();
 
@@ -83,6 +85,14 @@ public final class OwnedAnswer {
         }
     }
 
+    /** Ends a job that waits in vain. */
+    void refuse(String why) {
+        if (!cancelled && !hasEnded) {
+            client.accept(new Local.GenerationNews.Broken(ErrorCode.NOT_READY, why));
+            cancel();
+        }
+    }
+
     private void carryOut(Effect<Local> effect) {
         switch (effect) {
             case Effect.Start<Local> wish -> start(wish);
@@ -108,6 +118,10 @@ public final class OwnedAnswer {
                 clock.token();
                 spokeNanos = System.nanoTime();
                 client.accept(piece);
+                if (!isCutShort && tab.mustEnd()) {
+                    isCutShort = true;
+                    finish();
+                }
             }
             case Effect.End<Local>(Local last) ->
                 end(hasMoved && last instanceof Local.GenerationNews.Ended whole ? whole.timedBy(clock) : last);
@@ -126,8 +140,9 @@ public final class OwnedAnswer {
     }
 
     private void end(Local last) {
+        hasEnded = true;
         driver.stop();
-        client.accept(last);
+        client.accept(isCutShort && last instanceof Local.GenerationNews.Ended ended ? ended.atLimit() : last);
     }
 
     private void start(Effect.Start<Local> wish) {

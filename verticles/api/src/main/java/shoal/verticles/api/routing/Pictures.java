@@ -86,7 +86,7 @@ public final class Pictures {
                         throw ApiException.notReady("the model '" + model.name()
                                 + "' is still starting, or its coordinator does not answer; ask again");
                     }
-                    return swarm.inventory().isPrivate() && ProxyServer.asksOnly(request.request())
+                    return withholdsTexts(request)
                             ? new ModelCard(
                                     model.file(),
                                     model.ready(),
@@ -95,6 +95,11 @@ public final class Pictures {
                                     ModelPreset.named(model.preset().names()))
                             : model;
                 }));
+    }
+
+    /** Whether the client must not learn the models' system prompts and messages, as text or as tokens. */
+    public boolean withholdsTexts(RoutingContext request) {
+        return inventory.isPrivate() && ProxyServer.asksOnly(request.request());
     }
 
     /** By the picture that was read last. */

@@ -196,6 +196,7 @@ public final class ProxyClient {
                         stream.send(new Frame.DoorTrace(trace));
                     }
                     handed.begin(ask);
+                    OnDemand.refusalOf(request).onSuccess(why -> handed.refuse(request, why));
                     watch(handed, coordinator, model);
                 }));
     }

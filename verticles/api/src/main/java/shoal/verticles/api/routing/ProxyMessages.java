@@ -122,6 +122,9 @@ final class ProxyMessages {
                 putLogprobs(piece.logprobs());
                 piece.token().write(out);
                 piece.provenance().write(out);
+                if (piece.cachedTokens() >= 0) {
+                    out.putVarint(piece.cachedTokens());
+                }
             }
             case Local.GenerationNews.Ended end -> put(end);
             case Local.GenerationNews.Broken(ErrorCode code, String why) ->
@@ -294,7 +297,11 @@ final class ProxyMessages {
                 case SCORES -> new Local.GenerationNews.PromptScored(list(this::logprobs));
                 case PIECE ->
                     new Local.GenerationNews.Piece(
-                            list(this::event), logprobs(), ChosenToken.read(in), Provenance.read(in));
+                            list(this::event),
+                            logprobs(),
+                            ChosenToken.read(in),
+                            Provenance.read(in),
+                            in.remaining() == 0 ? -1 : number());
                 case ENDED -> ended();
                 case BROKEN -> new Local.GenerationNews.Broken(ErrorCode.ofNumber(number()), text());
                 case EMBEDDED -> new Local.Embedded(list(this::vector), number());

@@ -42,6 +42,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.http.Access;
+import shoal.verticles.api.http.Visitors;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -132,7 +133,8 @@ final class EntranceTest {
         var entrance =
                 new Entrance(peers, bus, profile, keys, new Entrance.Machine(book, InetAddress::getLoopbackAddress));
         vertx.deployVerticle(new MembershipVerticle(peers, bus, book)).await();
-        vertx.deployVerticle(_ -> entrance.start(_ -> {}, 8080)).await();
+        vertx.deployVerticle(_ -> entrance.start(_ -> {}, new Visitors(vertx, Visitors.PATIENCE), 8080))
+                .await();
         return new Machine(book, peers, bus, keys);
     }
 
@@ -208,7 +210,7 @@ final class EntranceTest {
     void httpsTakesTheNextFreePortAndClosingEndsConnections() throws Exception {
         var asked = new CompletableFuture<HttpServerRequest>();
         var listeners = new Listeners(
-                vertx(),
+                new Visitors(vertx(), Visitors.PATIENCE),
                 asked::complete,
                 new ServerKeys(new ProfileReader().read().api()));
         try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -3,7 +3,9 @@ package shoal.verticles.api.openai;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import shoal.codec.people.Person;
 import shoal.verticles.api.http.ApiException;
 
 final class ResponseStoreTest {
@@ -18,5 +20,14 @@ final class ResponseStoreTest {
         assertEquals(
                 "gone",
                 assertThrows(ApiException.class, () -> store.get("b", "gone")).code());
+    }
+
+    @Test
+    void oneWhoFillsItLosesItsOwnEntries() {
+        var store = new ResponseStore(10);
+        var ann = store.of(new Person(1, "Ann", false, 0, 0).user());
+        ann.put("a", "[]");
+        IntStream.range(0, 9).forEach(id -> store.of("").put("b" + id, "[12]"));
+        assertEquals("[]", ann.find("a"));
     }
 }

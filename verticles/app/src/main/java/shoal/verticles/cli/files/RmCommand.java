@@ -21,6 +21,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelList;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.environment.Environment;
@@ -123,6 +124,16 @@ public final class RmCommand implements Callable<Integer> {
                                 + (off.isEmpty()
                                         ? ""
                                         : "; from " + String.join(" and ", off) + " at the next start there")));
+        if (!json
+                && !sourcesOnly
+                && !model.path("source").asString("").matches("(?i)[^/]*\\.gguf")
+                && model.path("disks")
+                        .valueStream()
+                        .anyMatch(disk -> disk.path("bytes").asLong(0) > 0)) {
+            Terminal.noteWrapped(
+                    environment,
+                    "Other programs share the hub's cache. A download stays there if one of them has left a trace of using it.");
+        }
     }
 
     /** @param elsewhere where a file lies that was only forgotten */

@@ -3,6 +3,7 @@ package shoal.verticles.cli.machine;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.function.Consumer;
@@ -42,6 +43,14 @@ final class PullHeaders {
         if (!differing.isEmpty()) {
             notes.accept("Shoal was started without this shell's " + String.join(", ", differing)
                     + ". To take them: shoal restart, or for a service shoal service install");
+        }
+        List<String> unset = there.keySet().stream()
+                .filter(name -> !shell.isEmpty() && !here.containsKey(name))
+                .sorted()
+                .toList();
+        if (!unset.isEmpty()) {
+            notes.accept("Shoal was started with " + String.join(", ", unset)
+                    + ", unlike this shell. To change that: shoal restart, or for a service shoal service install");
         }
         // The token is for the shell's hub, and must reach no other.
         if (Variable.HF_ENDPOINT.in(there).equals(Variable.HF_ENDPOINT.in(here))) {

@@ -7,6 +7,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.order.Order;
@@ -44,8 +45,8 @@ public final class AdminCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        String name = store.find()
-                .give(action == Action.ADD ? new Order.Appoint(member) : new Order.Dismiss(member))
+        MachineStore machine = store.find();
+        String name = machine.give(action == Action.ADD ? new Order.Appoint(member) : new Order.Dismiss(member))
                 .name();
         Terminal.printWrapped(
                 environment,
@@ -53,6 +54,9 @@ public final class AdminCommand implements Callable<Integer> {
                         + (action == Action.ADD
                                 ? " is an administrator. It can invite, change the swarm's settings, and remove any machine, the owner's too."
                                 : " is no administrator any more, and stays a member."));
+        if (action == Action.REMOVE) {
+            PeopleText.printStepsAfterTheft(environment, machine.book(), name);
+        }
         return CommandLine.ExitCode.OK;
     }
 }

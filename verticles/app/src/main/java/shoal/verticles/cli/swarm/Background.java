@@ -20,6 +20,7 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.machine.SettingNames;
 import shoal.verticles.machine.Variables;
@@ -193,6 +194,9 @@ final class Background {
                         out.show("");
                         environment.note(line);
                         return false;
+                    }
+                    if (line.endsWith(RunningNote.UNWRITTEN)) {
+                        throw new IOException(line.replaceFirst("^WARN +", ""));
                     }
                     out.println(line);
                     if (line.endsWith(GgmlProvider.STILL_TRYING)) { // A trial has a time limit of its own.

@@ -115,7 +115,7 @@ public final class ForgetCommand implements Callable<Integer> {
             say("- the names, system prompts and parameters of " + String.join(", ", kept.models())
                     + ". Their files stay.");
         }
-        if (!yes && !(Terminal.isInputTyped(environment) && Terminal.confirms(environment, "Delete that?"))) {
+        if (!yes && !(environment.isInteractive() && Terminal.confirms(environment, "Delete that?"))) {
             throw new IOException("nothing is deleted. To do it without a question, pass --yes.");
         }
         kept.store.forget(kept.swarm);

@@ -1,10 +1,12 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
@@ -16,6 +18,13 @@ import shoal.verticles.order.Order;
         description = "Leave the swarm that this machine has joined; others take its layers over first.",
         mixinStandardHelpOptions = true)
 public final class LeaveCommand implements Callable<Integer> {
+    private static final Duration ENDING = Duration.ofSeconds(15);
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Do not ask if the swarm loses the last copy of a model.")
+    private boolean yes;
+
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
@@ -27,7 +36,7 @@ public final class LeaveCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, InterruptedException {
         MachineStore found = store.findMembership();
         String name = found.book().roster().charter().name();
         if (found.book().isOwner()) {
@@ -35,13 +44,24 @@ public final class LeaveCommand implements Callable<Integer> {
                     + "\" and cannot leave it, though another administrator can remove it. shoal down stops it; to end the swarm, remove its members and delete "
                     + found.path() + ".");
         }
+        CopiesText.confirmLoss(environment, found, found.book().name(), yes, "Leave all the same?");
         boolean told = found.isRunning() && found.give(new Order.Leave()).ownerTold();
         found.book().end();
-        environment.println("This machine has left \"" + name + "\"; the model's files stay in " + found.path() + "."
+        awaitEnd(found);
+        environment.println("This machine has left \"" + name + "\"; the model's files stay in " + found.path()
+                + ".\nThe swarm's records are set aside, and shoal forget deletes them."
                 + (told
                         ? ""
-                        : " The owner was not told, and takes it off the list with: shoal remove "
+                        : "\nThe owner was not told, and takes it off the list with: shoal remove "
                                 + found.book().name()));
         return CommandLine.ExitCode.OK;
+    }
+
+    /** The machine ends by itself, and the user's next command may be one that needs its store. */
+    private static void awaitEnd(MachineStore machine) throws IOException, InterruptedException {
+        long until = System.nanoTime() + ENDING.toNanos();
+        while (machine.isRunning() && System.nanoTime() - until < 0) {
+            Thread.sleep(Duration.ofMillis(50));
+        }
     }
 }

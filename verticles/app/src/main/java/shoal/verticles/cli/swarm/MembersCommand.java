@@ -12,6 +12,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.SwarmView;
+import shoal.verticles.models.ModelCopies;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -43,7 +44,11 @@ public final class MembersCommand implements Callable<Integer> {
         environment.println(
                 json
                         ? OrderCodec.json(roster.members())
-                        : StatusText.members(roster, models) + StatusText.upgrades(environment, roster));
+                        : StatusText.members(
+                                        roster,
+                                        models,
+                                        status == null ? ModelCopies.remembered(found.book()) : status.copies())
+                                + StatusText.upgrades(environment, roster));
         return CommandLine.ExitCode.OK;
     }
 }

@@ -2,6 +2,9 @@ package shoal.verticles.cli.swarm;
 
 import java.io.PrintStream;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -16,7 +19,10 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalQr;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.identity.SwarmCertificates;
+import shoal.verticles.identity.SwarmNames;
 import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Reply;
 
 /** Lays the answers of {@link PeopleDesk} out for a terminal. */
@@ -84,12 +90,36 @@ final class PeopleText {
                 .collect(Collectors.joining(", "));
     }
 
+    /** An administrator has had the authority's key, and has seen the keys that it made. @param book from before its office ended */
+    static void printStepsAfterTheft(Environment environment, SwarmBook book, String machine) {
+        if (!book.people().isOpen()
+                || book.administration().administrators().stream()
+                        .noneMatch(each -> each.name().equals(machine))) {
+            return;
+        }
+        String keys = devices(
+                book.people().all(),
+                device -> device.addedOn().isEmpty() || device.addedOn().equals(machine));
+        int next = Math.max(
+                        1, new SwarmCertificates(book.folder(), SwarmNames.of(book.owner()), book.clock()).generation())
+                + 1;
+        Terminal.printWrapped(
+                environment,
+                "If " + machine
+                        + " was stolen, its thief can still pose as the swarm to people's devices. Make a new certificate, and install it on each:");
+        environment.println("  shoal config set api.authority " + next + "\n  shoal restart");
+        if (!keys.isEmpty()) {
+            Terminal.printWrapped(environment, "The thief may also know these keys: " + keys + ". Replace each:");
+            environment.println("  shoal people remove NAME --device DEVICE\n  shoal people add NAME");
+        }
+    }
+
     static String table(List<Reply.Usage> people, long nowSeconds) {
         if (people.isEmpty()) {
             return "Nobody has a key yet. Add a person with: shoal people add NAME";
         }
         var rows = new ArrayList<List<String>>();
-        rows.add(List.of("NAME", "MAY", "LAST SEEN", "TOKENS THIS WEEK", "LIMIT A DAY"));
+        rows.add(List.of("NAME", "MAY", "LAST SEEN", "TOKENS THIS WEEK", "LIMIT A DAY", "ADDED"));
         for (Reply.Usage usage : people) {
             Reply.Person person = usage.person();
             long limit = person.dailyTokens();
@@ -98,13 +128,22 @@ final class PeopleText {
                     person.mayManage() ? "manage" : "chat",
                     seen(usage.lastSeen(), nowSeconds),
                     number(usage.tokensThisWeek()),
-                    limit == 0 ? "none" : number(limit)));
+                    limit == 0 ? "none" : number(limit),
+                    ""));
             usage.devices()
-                    .forEach(device ->
-                            rows.add(List.of("  " + device.name(), "", seen(device.lastSeen(), nowSeconds), "", "")));
+                    .forEach(device -> rows.add(List.of(
+                            "  " + device.name(),
+                            "",
+                            seen(device.lastSeen(), nowSeconds),
+                            "",
+                            "",
+                            device.addedAt() instanceof Long at
+                                    ? LocalDate.ofInstant(Instant.ofEpochSecond(at), ZoneId.systemDefault()) + " on "
+                                            + device.addedOn()
+                                    : "")));
             long links = usage.openLinks();
             if (links > 0) {
-                rows.add(List.of("  (" + links + (links == 1 ? " open link)" : " open links)"), "", "", "", ""));
+                rows.add(List.of("  (" + links + (links == 1 ? " open link)" : " open links)"), "", "", "", "", ""));
             }
         }
         return Columns.of(rows);

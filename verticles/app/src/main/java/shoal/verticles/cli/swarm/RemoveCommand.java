@@ -1,11 +1,14 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.codec.member.Member;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
@@ -24,6 +27,11 @@ public final class RemoveCommand implements Callable<Integer> {
             description = "Its name, or the beginning of its id, as shoal members lists them.")
     private String member = "";
 
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Do not ask if the swarm loses the last copy of a model.")
+    private boolean yes;
+
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
@@ -37,8 +45,16 @@ public final class RemoveCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         MachineStore machine = store.find();
+        List<Member> meant = machine.book().roster().named(member);
+        if (meant.size() == 1
+                && machine.book().isAdministrator()
+                && machine.isRunning()
+                && !meant.getFirst().id().equals(machine.book().machine())) {
+            CopiesText.confirmLoss(environment, machine, meant.getFirst().name(), yes, "Remove it all the same?");
+        }
         Reply.Named answer = machine.give(new Order.Remove(member));
         environment.println(answer.name() + " is removed, and the invitation that it used is withdrawn.");
+        PeopleText.printStepsAfterTheft(environment, machine.book(), answer.name());
         if (machine.book().roster().charter().isPrivate()
                 && SwarmBook.open(machine.path())
                         .filter(book -> !book.administration().hasOwner())

@@ -35,7 +35,7 @@ final class StatusText {
         return switch (right) {
             case COORDINATE ->
                 roster.standby().filter(first -> first.id().equals(machine)).isPresent()
-                        ? "computes and stands by with the whole model"
+                        ? "computes, and copies the models to stand by"
                         : "computes and can take over as coordinator";
             case COMPUTE -> "computes when it is given layers";
             case ASK -> "may ask the model";
@@ -55,11 +55,10 @@ final class StatusText {
         if (status.models().isEmpty() && status.pages().page() != null) {
             parts.add(status.idle() ? "No model is loaded. shoal run MODEL loads one." : "No coordinator answers yet.");
         }
-        parts.add(members(status.roster(), status.models()));
-        String links = links(status);
-        if (!links.isEmpty()) {
-            parts.add(links);
-        }
+        parts.add(members(status.roster(), status.models(), status.copies()));
+        parts.add(CopiesText.table(status));
+        parts.add(links(status));
+        parts.removeIf(String::isEmpty);
         return String.join("\n\n", parts);
     }
 
@@ -214,7 +213,7 @@ final class StatusText {
         return text.toString();
     }
 
-    static String members(Reply.Roster roster, List<JsonNode> models) {
+    static String members(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies) {
         var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE", "VERSION")));
         List<String> coordinating = models.stream()
                 .map(model -> model.at("/coordinator/name").asString(""))
@@ -226,7 +225,8 @@ final class StatusText {
                     member.name(),
                     member.id().substring(0, 8),
                     (role.equals("standby") && coordinating.contains(member.name()) ? "coordinator" : role)
-                            + (member.administrator() && !role.equals("owner") ? ", admin" : ""),
+                            + (member.administrator() && !role.equals("owner") ? ", admin" : "")
+                            + (role.equals("standby") ? CopiesText.progress(copies, member.name()) : ""),
                     member.name().equals(roster.machine()) ? "this machine" : presence,
                     member.version().isEmpty() ? "unknown" : member.version()));
         }

@@ -93,7 +93,8 @@ final class ResponseStream implements Consumer<RequestEvent> {
                 decoder.next(token.id()),
                 logprobs ? logprobs(token.id(), token.logProbability(), token.top()) : List.of(),
                 token,
-                provenance));
+                provenance,
+                cachedTokens));
         hasEnough = decoder.stopText() != null;
         return !hasEnough;
     }

@@ -27,6 +27,11 @@ public final class Hangup extends ChannelInboundHandlerAdapter {
         channel.closeFuture().addListener(_ -> onClose.run());
     }
 
+    /** Drops what the other end has not read. */
+    public static void now(HttpConnection connection) {
+        ((ConnectionBase) connection).channel().pipeline().firstContext().close();
+    }
+
     public static void watch(WebSocketBase socket) {
         ((WebSocketInternal) socket).channelHandlerContext().pipeline().addFirst(new Hangup());
     }
