@@ -7,6 +7,8 @@ exec unshare --map-root-user --net --pid --mount-proc --kill-child sh -ec '
   ip link set lo up
   ip link add here type veth peer name nowhere
   ip address add 10.88.0.1/24 dev here
+  # An address of IPv6 would come a second later, and Chromium ends all requests when the network changes.
+  for end in here nowhere; do ip link set "$end" addrgenmode none 2>/dev/null || true; done
   ip link set here up
   ip link set nowhere up
   ip route add default via 10.88.0.2
