@@ -75,7 +75,7 @@ final class ComputeThread implements AutoCloseable {
             if (task != null) {
                 task.run();
                 Throttle.rest(0);
-            } else if (closed) {
+            } else if (closed && waiting.isEmpty()) { // The last task may have come since the poll.
                 return;
             } else if (filler != null) {
                 filler = filler.getAsBoolean() ? filler : null;

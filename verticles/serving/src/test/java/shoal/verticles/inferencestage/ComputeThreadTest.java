@@ -109,4 +109,21 @@ class ComputeThreadTest {
         compute.close();
         assertTrue(ended.await(20, TimeUnit.SECONDS));
     }
+
+    @Test
+    void aTaskThatComesJustBeforeTheCloseIsDone() throws Exception {
+        for (int i = 0; i < 500; i++) {
+            var busy = new CountDownLatch(1);
+            var done = new CountDownLatch(1);
+            try (var own = new ComputeThread(vertx)) {
+                own.execute(() -> {
+                    own.whileIdle(() -> true);
+                    busy.countDown();
+                });
+                busy.await();
+                own.execute(done::countDown);
+            }
+            assertTrue(done.await(20, TimeUnit.SECONDS));
+        }
+    }
 }
