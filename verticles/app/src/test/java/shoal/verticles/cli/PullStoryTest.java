@@ -111,7 +111,7 @@ final class PullStoryTest {
         SwarmBook.open(directory.resolve("phone/.shoal/join"))
                 .orElseThrow()
                 .models()
-                .put(ModelEntry.tombstone("Tales", 1L << 50, ModelEntry.State.REMOVED));
+                .put(ModelEntry.tombstone("Tales", System.currentTimeMillis() + 60_000, ModelEntry.State.REMOVED));
         var edited = on("phone").join().awaitStart();
         assertEquals(List.of("Tales"), names(laptop), "the receiver checks the right too");
         assertEquals(List.of(), names(edited));

@@ -58,7 +58,7 @@ final class OtherPages {
                 onNews.run();
             }
         });
-        read();
+        loop.runOnContext(_ -> read());
     }
 
     private Stream<NodeId> withPage() {
