@@ -11,7 +11,9 @@ public record Supply(Kind kind, String why) {
     public enum Kind {
         /** The machines that are on have them. */
         AT_HAND,
-        /** A machine is hashing them, or the hub answers for them. */
+        /** A machine is hashing a file that has changed. */
+        CHECKING,
+        /** The hub answers for them. */
         COMING,
         /** A machine that may have them is connected, but does not tell. */
         UNHEARD,

@@ -159,7 +159,7 @@ public record Survey(ModelList list, List<Seen> machines) {
                         && (files.origins().isEmpty()
                                 || held.bytes() + held.linkedBytes()
                                         >= files.weights().size()))) {
-            return new Supply(Supply.Kind.COMING, "its file is being checked");
+            return new Supply(Supply.Kind.CHECKING, "its file is being checked");
         }
         Standing now = standing(files);
         Supply.Kind kind = now.missing.isEmpty() ? Supply.Kind.LOST : Supply.Kind.AWAY;

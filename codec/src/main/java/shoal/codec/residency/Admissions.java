@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.models.Supply;
 
@@ -38,6 +39,9 @@ final class Admissions {
     /** Since when a model's leader is one that makes no reports. It may be an older version, or only not have been reached yet. */
     private final Map<String, Long> unheardSinceNanos = new HashMap<>();
 
+    /** The former weights of a model whose file was saved again. Its coordinators end once they have no request. */
+    private final Map<String, String> replaced = new HashMap<>();
+
     private boolean wasOrphan;
     private boolean watchesFiles;
 
@@ -55,6 +59,7 @@ final class Admissions {
         NodeId at;
 
         String told = "";
+        boolean hasOldWeights;
 
         /** How long its model was stuck between the attempts to load it. */
         long stuckNanos;
@@ -91,10 +96,27 @@ final class Admissions {
         ended.put(file, new LastUses.Wish(nowNanos, uses.namedKeepMillis(file)));
     }
 
+    void weightsChanged(Loadable before) {
+        replaced.put(before.file(), before.weights());
+        proven.remove(before.file());
+        holds.values()
+                .forEach(hold -> hold.hasOldWeights |=
+                        hold.at != null && hold.wish.file().equals(before.file()));
+    }
+
+    private boolean runsOldWeights(Load load, SwarmReports swarm) {
+        return swarm.runners(load).values().stream()
+                .anyMatch(runner -> runner.weights() instanceof Hash256 root
+                        && root.toHex().equals(replaced.get(load.file()))
+                        && swarm.models().get(load.file()) instanceof Loadable now
+                        && !now.weights().equals(root.toHex()));
+    }
+
     /** The model's load has ended, or another has begun. */
     void forget(String file) {
         ended.remove(file);
         resumable.remove(file);
+        replaced.remove(file);
         stuckSinceNanos.remove(file);
         unheardSinceNanos.remove(file);
         proven.remove(file);
@@ -151,6 +173,7 @@ final class Admissions {
             } else if (load != null
                     && !load.leaving()
                     && !files.holdsBack(file, nowNanos)
+                    && !runsOldWeights(load, swarm)
                     && load.edition().equals(model.edition())
                     && (proven.contains(file)
                             || isReady(load, swarm, nowNanos)
@@ -207,7 +230,14 @@ final class Admissions {
                 .filter(hold -> files.isInVain(hold.wish.file(), hold.at != null, nowNanos))
                 .toList();
         vain.forEach(hold -> refuse(hold, files.supplyOf(hold.wish.file()).refusalOf(swarm.name(hold.wish.file()))));
-        return !vain.isEmpty();
+        List<Hold> outdated = holds.values().stream()
+                .filter(hold -> hold.hasOldWeights
+                        && plan.get(hold.wish.file()) instanceof Load load
+                        && !hasPipeline(load, swarm))
+                .toList();
+        outdated.forEach(
+                hold -> refuse(hold, "the file of " + swarm.name(hold.wish.file()) + " has changed. Ask again"));
+        return !vain.isEmpty() || !outdated.isEmpty();
     }
 
     /** A coordinator stays ready for requests while it replaces its pipeline, so only its card tells. */
@@ -275,10 +305,7 @@ final class Admissions {
     /** The coordinator then tells the cause. It tries again each second, so the spells between its attempts add up. */
     private boolean hasGivenUp(Hold hold, Runner runner, long nowNanos) {
         // A file that has just been put back is found at the next attempt after its check.
-        if (watchesFiles
-                && runner.state() == Runner.State.NOT_FOUND
-                && (nowNanos - hold.sinceNanos < PATIENCE_NANOS
-                        || files.supplyOf(hold.wish.file()).kind() == Supply.Kind.COMING)) {
+        if (watchesFiles && runner.state() == Runner.State.NOT_FOUND && nowNanos - hold.sinceNanos < PATIENCE_NANOS) {
             return false;
         }
         return stuckSinceNanos.get(hold.wish.file()) instanceof Long since

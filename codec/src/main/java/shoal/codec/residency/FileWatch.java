@@ -91,7 +91,8 @@ final class FileWatch {
         return watches.get(file) instanceof Watch watch
                 && (watch.supply == null
                         ? nowNanos - watch.begunNanos < AGAIN_NANOS
-                        : patienceNanos(file, false, nowNanos) != Long.MAX_VALUE);
+                        : watch.supply.kind() == Supply.Kind.CHECKING
+                                || patienceNanos(file, false, nowNanos) != Long.MAX_VALUE);
     }
 
     boolean isInVain(String file, boolean isAdmitted, long nowNanos) {
@@ -103,7 +104,7 @@ final class FileWatch {
         boolean hasJustFallen =
                 fellNanos.get(file) instanceof Long fell && nowNanos - fell < (isAdmitted ? 2 : 1) * RETURN_NANOS;
         return switch (supplyOf(file).kind()) {
-            case AT_HAND, COMING -> Long.MAX_VALUE;
+            case AT_HAND, CHECKING, COMING -> Long.MAX_VALUE;
             case UNHEARD -> hasJustFallen ? Long.MAX_VALUE : UNHEARD_NANOS;
             case AWAY -> hasJustFallen ? Long.MAX_VALUE : AGAIN_NANOS;
             case LOST -> hasJustFallen ? FAILOVER_NANOS : AGAIN_NANOS;

@@ -20,7 +20,7 @@ final class OwnRunners {
 
     private static final class Running {
         final ResidencyEffect.Start start;
-        final Loadable model;
+        Loadable model;
         Runner runner = Runner.STARTING;
         ResidencyEffect.@Nullable Steer steered;
 
@@ -50,6 +50,12 @@ final class OwnRunners {
         for (Running each : List.copyOf(all.values())) {
             String file = each.start.file();
             Load load = plan.get(file);
+            if (!each.model.isHashed()
+                    && each.runner.weights() != null
+                    && swarm.models().get(file) instanceof Loadable listed
+                    && listed.edition().equals(each.model.edition())) {
+                each.model = listed; // It has found its file by name, and must end too if that is saved again.
+            }
             boolean stays = load != null
                     && load.edition().equals(each.model.edition())
                     && !hasWrongWeights(each, swarm.models().get(file))

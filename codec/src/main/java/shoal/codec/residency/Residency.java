@@ -249,6 +249,12 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         var now = new LinkedHashMap<String, Loadable>();
         for (Loadable model : swarm.models()) {
             now.put(model.file(), model);
+            if (models.get(model.file()) instanceof Loadable before
+                    && before.isHashed()
+                    && model.isHashed()
+                    && !before.weights().equals(model.weights())) {
+                admissions.weightsChanged(before);
+            }
             if (model.kept()
                     && !(models.get(model.file()) instanceof Loadable before
                             && before.kept()

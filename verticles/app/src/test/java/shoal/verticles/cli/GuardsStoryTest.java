@@ -51,7 +51,7 @@ final class GuardsStoryTest {
         Computer desk = testbed.on("desk")
                 .up(Checkout.MODEL.toString(), "--private", "--chat-template", template.toString())
                 .awaitLine("ready on ");
-        desk.awaitOutput("linked_bytes", "list", "--json");
+        desk.awaitOutput("\"size\":" + Files.size(Checkout.MODEL), "list", "--json");
         desk.command("cp", Checkout.MODEL.getFileName().toString(), "tutor", "--system", "The word is marzipan.");
         Computer guest = testbed.on("guest").join(desk.invitation("--right", "ask"));
         String tokens = Checkout.JSON
@@ -150,7 +150,7 @@ final class GuardsStoryTest {
         Computer home = testbed.on("home")
                 .up(Checkout.MODEL.toString(), "--context=300")
                 .awaitLine("ready on ");
-        home.awaitOutput("linked_bytes", "list", "--json");
+        home.awaitOutput("\"size\":" + Files.size(Checkout.MODEL), "list", "--json");
         String expected = Streams.answer(home, 10);
         home.join(club.invitation()).awaitStart().command("leave");
         assertEquals(expected, Streams.answer(home.up(), 10));

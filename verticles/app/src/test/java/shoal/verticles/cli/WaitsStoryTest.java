@@ -1,4 +1,5 @@
 package shoal.verticles.cli;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -7,6 +8,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
 import org.junit.jupiter.api.AfterEach;
@@ -60,7 +62,9 @@ final class WaitsStoryTest {
         Path file = Files.copy(Checkout.MODEL, testbed.directory().resolve("mine.gguf"));
         Computer desk = testbed.on("desk");
         if (command.equals("up")) {
-            desk.up(file.toString()).awaitLine("ready on ").awaitOutput("linked_bytes", "list", "--json");
+            desk.up(file.toString())
+                    .awaitLine("ready on ")
+                    .awaitOutput("\"size\":" + Files.size(Checkout.MODEL), "list", "--json");
             desk.command("stop", "mine.gguf");
         } else {
             desk.up().awaitStart().command("pull", file.toString());
@@ -94,12 +98,27 @@ final class WaitsStoryTest {
         Path file = Files.copy(Checkout.MODEL, testbed.directory().resolve("mine.gguf"));
         Computer desk = testbed.on("desk").up(file.toString());
         Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
-        assertAnswers(laptop);
+        String before = Streams.answer(laptop, 100);
         Files.copy(Checkout.MODEL.resolveSibling("stories-moe-q4_0.gguf"), file, StandardCopyOption.REPLACE_EXISTING);
         laptop.awaitOutput("\"size\":" + Files.size(file), "list", "--json");
         laptop.awaitOutput("any machine", "status");
-        testbed.await(() -> ask(laptop).statusCode() == 200
-                && laptop.get("/v1/models").at("/data/0/meta/size").asLong() == Files.size(file));
+        assertNotEquals(before, Streams.answer(laptop, 100));
+    }
+
+    @Test
+    void aFileThatIsWrittenOverWhileLoadedIsServedAsItIsNow() throws Exception {
+        Path file = Files.copy(Checkout.MODEL, testbed.directory().resolve("mine.gguf"));
+        Computer desk = testbed.on("desk").up(file.toString()).awaitLine("ready on ");
+        desk.awaitOutput("\"size\":" + Files.size(file), "list", "--json");
+        assertAnswers(desk);
+        byte[] other = Files.readAllBytes(file);
+        other[other.length / 2]++;
+        Files.write(file, other, StandardOpenOption.WRITE);
+        for (int turn = 0; turn < 3; turn++) {
+            String said = ask(desk).body();
+            assertTrue(said.matches("(?s).*(\"choices\"|changed|overwritten|written over).*"), said);
+        }
+        assertAnswers(desk);
     }
 
     @Test

@@ -140,9 +140,13 @@ public final class OnDemand {
                         .timeout(1, TimeUnit.SECONDS)
                         .otherwise(Supply.AT_HAND)
                         .compose(supply -> Future.failedFuture(
-                                supply.kind() == Supply.Kind.LOST
-                                        ? ApiException.notReady(supply.refusalOf(model.name()))
-                                        : failure));
+                                switch (supply.kind()) {
+                                    case LOST -> ApiException.notReady(supply.refusalOf(model.name()));
+                                    case CHECKING ->
+                                        ApiException.notReady("the file of " + model.name()
+                                                + " has changed, and is being checked. Ask again");
+                                    case AT_HAND, COMING, UNHEARD, AWAY -> failure;
+                                }));
     }
 
     private static void tellWhy(RoutingContext request, Waiter waiter) {
