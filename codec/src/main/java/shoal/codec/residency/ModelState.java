@@ -11,6 +11,7 @@ import shoal.codec.base.NodeId;
  * @param reason why requests wait; empty if they do not
  * @param expiresIn null if it stays
  * @param nodes those that compute it, replicas included
+ * @param advances whether a coordinator is loading it, and has met no trouble
  */
 public record ModelState(
         String file,
@@ -19,7 +20,19 @@ public record ModelState(
         @Nullable Duration expiresIn,
         int running,
         List<NodeId> nodes,
-        List<NodeId> replicas) {
+        List<NodeId> replicas,
+        boolean advances) {
+    public ModelState(
+            String file,
+            Phase phase,
+            String reason,
+            @Nullable Duration expiresIn,
+            int running,
+            List<NodeId> nodes,
+            List<NodeId> replicas) {
+        this(file, phase, reason, expiresIn, running, nodes, replicas, false);
+    }
+
     public enum Phase {
         WAITING,
         LOADING,

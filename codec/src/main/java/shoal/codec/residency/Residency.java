@@ -148,7 +148,8 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                         .flatMap(runner -> runner.nodes().stream())
                         .distinct()
                         .toList(),
-                swarm.serving(load).stream().filter(load.replicas()::contains).toList());
+                swarm.serving(load).stream().filter(load.replicas()::contains).toList(),
+                swarm.foremost(load).state() == Runner.State.LOADING);
     }
 
     @Override

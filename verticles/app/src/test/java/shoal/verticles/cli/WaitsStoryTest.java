@@ -1,6 +1,6 @@
 package shoal.verticles.cli;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.testbed.Computer;
@@ -177,5 +178,41 @@ final class WaitsStoryTest {
         assertRefuses(laptop, "The hub cannot help");
         hub.fault = _ -> false;
         testbed.await(() -> ask(laptop).body().contains("\"choices\""));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"models/links", "models", "node/shards", "node/known"})
+    void aFolderOfTheStoreThatWasClearedAwayIsMadeAgain(String folder) throws Exception {
+        Computer desk =
+                testbed.on("desk").up("--set=compute.memoryBytes=1000000").awaitStart();
+        Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitStart();
+        desk.command("pull", Checkout.MODEL.toString());
+        laptop.awaitOutput("any machine", "status");
+        CommandPeer.delete(desk.home.resolve(".shoal/up").resolve(folder));
+        CommandPeer.delete(laptop.home.resolve(".shoal/join").resolve(folder));
+        assertAnswers(desk);
+        testbed.await(() -> laptop.command("status").contains("any machine"));
+    }
+
+    @Test
+    void aDiskWithoutRoomForItsLayersIsNamed() throws Exception {
+        Computer desk =
+                testbed.on("desk").up("--set=compute.memoryBytes=1000000").awaitStart();
+        desk.command("pull", Checkout.MODEL.toString());
+        String said = ask(testbed.on("laptop").join(desk.invitation(), "--set=store.quotaBytes=1000000"))
+                .body();
+
+        assertTrue(said.contains("laptop") && said.contains("quota"), said);
+    }
+
+    @Test
+    void aPrivateSwarmsMemberIsToldToo() throws Exception {
+        Path file = Files.copy(Checkout.MODEL, testbed.directory().resolve("mine.gguf"));
+        Computer desk = testbed.on("desk").up("--private").awaitStart();
+        desk.command("pull", file.toString());
+        Computer guest =
+                testbed.on("guest").join(desk.invitation("--right", "ask")).awaitStart();
+        Files.delete(file);
+        assertRefuses(guest, "changed, moved or deleted");
     }
 }

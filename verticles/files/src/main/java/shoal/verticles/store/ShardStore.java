@@ -798,6 +798,9 @@ public final class ShardStore implements AutoCloseable {
 
     /** Forgets complete files that have vanished or changed since they were hashed. It reads none of them. */
     public synchronized void sweep() throws IOException {
+        for (Path folder : List.of(shards, partials.directory(), known.directory())) {
+            boolean _ = folder.toFile().mkdir(); // Its user may have deleted it to free the disk.
+        }
         for (StoreEntry entry : List.copyOf(entries.values())) {
             if (entry.map == null && !entry.isUnchanged()) {
                 StoredFile view = entry.view();

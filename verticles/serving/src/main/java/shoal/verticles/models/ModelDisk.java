@@ -145,7 +145,7 @@ final class ModelDisk {
         // Sets are joined only in the folders that the piece server watches.
         List<Path> places = partsOf(
                 parts.size() == 1
-                        ? links.resolve(file)
+                        ? Files.createDirectories(links).resolve(file)
                         : store.shardsDirectory()
                                 .resolve(file.replaceFirst("\\.gguf$", "")
                                         + String.format(Locale.ROOT, "-00001-of-%05d.gguf", parts.size())));

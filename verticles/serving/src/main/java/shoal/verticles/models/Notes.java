@@ -48,6 +48,7 @@ final class Notes<T> {
         }
         all = next;
         try {
+            Files.createDirectories(Objects.requireNonNull(file.getParent()));
             AtomicFile.write(
                     file,
                     JsonMapper.shared().writeValueAsString(next),

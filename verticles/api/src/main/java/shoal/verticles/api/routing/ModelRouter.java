@@ -5,7 +5,6 @@ import io.vertx.core.Handler;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -30,6 +29,9 @@ import tools.jackson.databind.node.ObjectNode;
 public final class ModelRouter {
     /** The key under which a request notes the coordinator that its jobs go to first. */
     private static final String FIRST = "coordinator";
+
+    /** A request whose coordinator has changed on its way waits for the load again.  */
+    private static final int MOST_ADMISSIONS = 3;
 
     private final JsonBodies bodies;
     private final Pictures pictures;
@@ -130,34 +132,17 @@ public final class ModelRouter {
             meter.requireTokens(request);
         }
         return pictures.find(request, body.path("model").asString(""), meansDefault)
-                .compose(model -> {
-                    boolean loads = demand.isOn()
-                            && !pictures.isForwarded(request)
-                            && pictures.stored(model.file()).isPresent();
-                    return (loads
-                                    ? demand.acquire(
-                                            request,
-                                            body,
-                                            model,
-                                            pictures.stored(model.file())
-                                                    .filter(SwarmModel::kept)
-                                                    .isPresent(),
-                                            pictures::spell)
-                                    : Future.succeededFuture(Optional.<NodeId>empty()))
-                            .compose(replica -> new Dispatch(request, body, route)
-                                    .begin(new Routing.Wish(model.file(), isJob, replica.orElse(null), Set.of()))
-                                    .recover(failure ->
-                                            loads ? demand.blameFiles(model, failure) : Future.failedFuture(failure)));
-                });
+                .compose(model -> new Dispatch(request, body, route).admit(model, isJob));
     }
 
-    /** One admitted request on its way to a coordinator. */
+    /** One request on its way to a coordinator. */
     private final class Dispatch {
         private final RoutingContext request;
         private final ObjectNode body;
         private final Route route;
         private long sinceNanos;
         private @Nullable Throwable lost;
+        private int admissions;
 
         Dispatch(RoutingContext request, ObjectNode body, Route route) {
             this.request = request;
@@ -165,16 +150,31 @@ public final class ModelRouter {
             this.route = route;
         }
 
-        Future<Boolean> begin(Routing.Wish wish) {
+        Future<Boolean> admit(ModelCard model, boolean isJob) {
+            SwarmModel listed = pictures.stored(model.file()).orElse(null);
+            if (!demand.isOn() || pictures.isForwarded(request) || listed == null) {
+                return begin(new Routing.Wish(model.file(), isJob, null, Set.of()));
+            }
+            boolean isFirst = ++admissions == 1;
+            return demand.acquire(request, body, model, listed.kept(), pictures::spell)
+                    .compose(replica -> begin(new Routing.Wish(model.file(), isJob, replica.orElse(null), Set.of()))
+                            .recover(failure ->
+                                    isFirst ? demand.blameFiles(model, failure) : Future.failedFuture(failure)));
+        }
+
+        private Future<Boolean> begin(Routing.Wish wish) {
             return pictures.of(request, false).compose(swarm -> {
                 sinceNanos = System.nanoTime();
                 ModelCard model = swarm.model(wish.file());
                 return model.ready()
                         ? follow(swarm, wish, false)
-                        : wake(swarm, model).otherwise(false).compose(_ -> {
-                            sinceNanos = System.nanoTime();
-                            return look(wish, false);
-                        });
+                        : (admissions > 1
+                                        ? Future.succeededFuture(false)
+                                        : wake(swarm, model).otherwise(false))
+                                .compose(_ -> {
+                                    sinceNanos = System.nanoTime();
+                                    return look(wish, false);
+                                });
             });
         }
 
@@ -215,6 +215,14 @@ public final class ModelRouter {
                 case Routing.Route.Wait() ->
                     request.vertx().timer(ProxyClient.WATCH_MILLIS).compose(_ -> look(wish, false));
                 case Routing.Route.Refuse _ when !confirmed -> look(wish, true);
+                case Routing.Route.Refuse _
+                when admissions > 0
+                        && admissions < MOST_ADMISSIONS
+                        && lost == null
+                        && pictures.stored(wish.file()).isPresent()
+                        && swarm.loads().stream()
+                                .anyMatch(load -> load.file().equals(wish.file()) && load.advances()) ->
+                    admit(model, wish.isJob());
                 case Routing.Route.Refuse(String why) ->
                     Future.failedFuture(
                             lost == null

@@ -36,6 +36,7 @@ public final class OnDemand {
 
     private static final long POLL_MILLIS = 20;
     private static final int MOST_POLLS = 250;
+    private static final String HOLD = "hold";
     private static final String REFUSAL = "refusal";
 
     private final CommandBus bus;
@@ -79,7 +80,7 @@ public final class OnDemand {
         return isOn;
     }
 
-    /** Completes with the replica to ask, if there is a choice; never, if the client leaves before. */
+    /** Completes with the replica to ask, if there is a choice; never, if the client leaves before. It ends an earlier admission of the request. */
     Future<Optional<NodeId>> acquire(
             RoutingContext request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
         var wish = new ResidencyInput.Acquire(
@@ -88,6 +89,10 @@ public final class OnDemand {
                 keepMillis(request, body, isKept),
                 conversation(body, Keys.personOf(request)));
         var waiter = new Waiter(spell);
+        if (request.get(HOLD) instanceof Long earlier) {
+            bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(earlier));
+        }
+        request.put(HOLD, wish.request());
         if (request.response().closed()) {
             return waiter.admitted.future();
         }
