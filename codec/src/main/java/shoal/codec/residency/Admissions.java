@@ -55,7 +55,8 @@ final class Admissions {
         final ResidencyInput.Acquire wish;
         final long sinceNanos;
 
-        @Nullable NodeId at;
+        @Nullable
+        NodeId at;
 
         String told = "";
         boolean hasOldWeights;

@@ -33,7 +33,8 @@ final class FileWatch {
     private static final class Watch {
         final long begunNanos;
 
-        @Nullable Supply supply;
+        @Nullable
+        Supply supply;
 
         boolean isAsking;
         long askNanos;

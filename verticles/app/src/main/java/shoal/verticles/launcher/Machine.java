@@ -323,7 +323,8 @@ public final class Machine implements AutoCloseable {
         return tracer;
     }
 
-    @Nullable ComputePart compute() {
+    @Nullable
+    ComputePart compute() {
         return compute;
     }
 

@@ -84,7 +84,7 @@ public final class OwnCoordinators {
     }
 
     /** Their answers go on at other machines' coordinators. */
-    synchronized void close() {
+    public synchronized void close() {
         closed = true;
         running.forEach(this::undeploy);
     }

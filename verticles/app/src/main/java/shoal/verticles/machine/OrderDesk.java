@@ -1,4 +1,5 @@
 package shoal.verticles.machine;
+import java.util.concurrent.Executors;
 
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
@@ -184,8 +185,9 @@ final class OrderDesk extends VerticleBase {
             return Future.failedFuture("the owner cannot leave its swarm.");
         }
         departure.begin();
-        return node.bus()
-                .ask(Addresses.LEAVE, new Local.Leave())
+        // Its own coordinators would keep it waiting where no other machine is left.
+        return vertx.executeBlocking(Executors.callable(machine.coordinators()::close), false)
+                .transform(_ -> node.bus().ask(Addresses.LEAVE, new Local.Leave()))
                 .transform(_ -> handOverRecords())
                 .transform(_ -> tellLeaving())
                 .map(true)

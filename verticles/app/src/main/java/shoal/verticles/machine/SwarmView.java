@@ -1,4 +1,5 @@
 package shoal.verticles.machine;
+import shoal.codec.models.Supply;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -48,7 +49,8 @@ public final class SwarmView {
     }
 
     /** Null on a machine that may not ask. */
-    @Nullable String page() {
+    @Nullable
+    String page() {
         return page;
     }
 
@@ -134,8 +136,12 @@ public final class SwarmView {
                         .compose(roster -> models(swarm).compose(models -> {
                             models.forEach(this::name);
                             boolean isIdle = swarm.hasSteward() && swarm.loads().isEmpty();
-                            return pages().compose(pages ->
-                                    copies.map(all -> new Reply.Status(roster, isIdle, models, pages, all)));
+                            return Future.join(models.stream()
+                                            .map(this::blameFiles)
+                                            .toList())
+                                    .transform(_ -> pages())
+                                    .compose(pages ->
+                                            copies.map(all -> new Reply.Status(roster, isIdle, models, pages, all)));
                         })));
     }
 
@@ -148,6 +154,18 @@ public final class SwarmView {
     /** As {@link CommandBus#picture}, on any thread. */
     public Future<SwarmPicture> picture(boolean confirmed) {
         return onLoop(() -> bus.picture(confirmed));
+    }
+
+    /** A coordinator says that a node opens its layers for as long as that looks for their source. */
+    private Future<?> blameFiles(JsonNode told) {
+        return told.path("ready").asBoolean(false)
+                ? Future.succeededFuture()
+                : bus.ask(Addresses.SUPPLY, told.path("model").asString(""))
+                        .map(supply -> supply.kind() == Supply.Kind.AWAY || supply.kind() == Supply.Kind.LOST
+                                ? ((ObjectNode) told)
+                                        .put("reason", "it waits for its files.")
+                                        .put("remedy", "")
+                                : told);
     }
 
     /** A pulled model's file has a name that no person has typed. */

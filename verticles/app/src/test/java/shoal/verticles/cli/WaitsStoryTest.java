@@ -154,7 +154,8 @@ final class WaitsStoryTest {
         laptop.crash();
         desk.crash();
         assertRefuses(laptop.join(), "it needs desk, which is off");
-        assertTrue(laptop.command("status").contains("it needs desk"));
+        String status = laptop.command("status");
+        assertTrue(status.contains("it needs desk") && !status.contains("opens layers"), status);
         desk.restart().awaitStart().awaitOutput("any machine", "status");
         assertAnswers(laptop);
 
