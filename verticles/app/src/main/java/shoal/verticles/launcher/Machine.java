@@ -63,6 +63,7 @@ public final class Machine implements AutoCloseable {
     private final Probes probes;
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final CompletableFuture<String> served = new CompletableFuture<>();
+    private final CompletableFuture<Boolean> startEnded = new CompletableFuture<>();
     private final Object changing = new Object();
     private volatile Profile profile;
     private @Nullable ShardStore store;
@@ -111,6 +112,14 @@ public final class Machine implements AutoCloseable {
 
     /** Returns when the machine is up. It must be closed also if that fails. */
     public void start() throws IOException, InterruptedException {
+        try {
+            startInOrder();
+        } finally {
+            startEnded.complete(true);
+        }
+    }
+
+    private void startInOrder() throws IOException, InterruptedException {
         atExit = environment.lifetime().atExit("drain", this::stop);
         environment.lifetime().atKill(this::crash);
         SavedTable table = knownPeers();
@@ -400,7 +409,13 @@ public final class Machine implements AutoCloseable {
     /** Ends as a killed process does for its peers: they get no hand-over, no goodbye and no further packet. */
     public void crash() {
         hurry();
-        endpoint().ifPresent(QuicEndpoint::mute);
+        endpoint().ifPresent(quic -> {
+            quic.mute();
+            // The JVM lives on, and nothing would close the parts that are half started.
+            startEnded
+                    .completeOnTimeout(false, STEP.toSeconds(), TimeUnit.SECONDS)
+                    .join();
+        });
         close();
     }
 

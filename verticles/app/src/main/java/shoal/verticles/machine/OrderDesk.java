@@ -1,5 +1,4 @@
 package shoal.verticles.machine;
-import java.util.concurrent.Executors;
 
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
@@ -10,6 +9,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import shoal.codec.base.Hash256;

@@ -1,5 +1,4 @@
 package shoal.verticles.machine;
-import shoal.codec.models.Supply;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -11,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
+import shoal.codec.models.Supply;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Right;
