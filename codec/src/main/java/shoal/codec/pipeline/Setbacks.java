@@ -14,7 +14,11 @@ final class Setbacks {
             @Nullable NodeId unable,
             boolean lacksMemory) {}
 
+    /** Plans that meet full nodes so often in a row find no way round them. */
+    private static final int MOST_REFUSALS = 3;
+
     private @Nullable Failure last;
+    private int refusals;
 
     /** How often all routes have lost their canary since one last served. */
     private int fruitlessRounds;
@@ -29,6 +33,11 @@ final class Setbacks {
 
     boolean lacksMemory() {
         return last != null && last.lacksMemory;
+    }
+
+    /** Whether a node has had less memory than the plan thought, as when another model was quicker. The next plan knows better. */
+    boolean wasOutrun() {
+        return last != null && last.tooLarge != null && !last.lacksMemory;
     }
 
     /** Whether the last failure was a node's load, for whatever cause. */
@@ -52,7 +61,9 @@ final class Setbacks {
         if (last != null && failed.unable != null && failed.unable.equals(last.unable)) {
             suspect = failed.unable; // Twice in a row is no mishap: its disk may be full.
         }
-        last = new Failure(why, failed.tooLarge, failed.unable, impossible || isRefusedAgain);
+        refusals = failed.tooLarge == null ? 0 : refusals + 1;
+        last = new Failure(
+                why, failed.tooLarge, failed.unable, impossible || isRefusedAgain || refusals >= MOST_REFUSALS);
     }
 
     /** If all routes fail although all nodes are alive, one node after another is left out, in case it is at fault. */
@@ -74,6 +85,7 @@ final class Setbacks {
     void clear() {
         last = null;
         fruitlessRounds = 0;
+        refusals = 0;
         suspect = null;
     }
 }

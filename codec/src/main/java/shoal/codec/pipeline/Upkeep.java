@@ -124,6 +124,11 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         return isStuck() && setbacks.lacksMemory();
     }
 
+    /** Whether it plans anew only because another model has taken a node's memory first. */
+    public boolean wasOutrun() {
+        return setbacks.wasOutrun() && (routes.job == null || routes.job.phase != Phase.GATHERING);
+    }
+
     /** Whether no route is in sight, as opposed to one whose layers are loading. */
     public boolean isStuck() {
         return working

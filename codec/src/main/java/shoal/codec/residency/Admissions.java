@@ -55,8 +55,7 @@ final class Admissions {
         final ResidencyInput.Acquire wish;
         final long sinceNanos;
 
-        @Nullable
-        NodeId at;
+        @Nullable NodeId at;
 
         String told = "";
         boolean hasOldWeights;

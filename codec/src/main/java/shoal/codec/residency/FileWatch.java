@@ -33,8 +33,7 @@ final class FileWatch {
     private static final class Watch {
         final long begunNanos;
 
-        @Nullable
-        Supply supply;
+        @Nullable Supply supply;
 
         boolean isAsking;
         long askNanos;

@@ -145,7 +145,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         if (upkeep.lacksMemory() && couldFit.getAsBoolean()) {
             return Runner.State.LACKS_ROOM;
         }
-        if (upkeep.isStuck() && knowsAll) {
+        if (upkeep.isStuck() && knowsAll && !upkeep.wasOutrun()) {
             return Runner.State.STUCK;
         }
         return accepting() != null ? Runner.State.READY : Runner.State.LOADING;

@@ -53,11 +53,9 @@ final class SimNode {
         final Command.ExecuteTask task;
         final End coordinator;
 
-        @Nullable
-        End next;
+        @Nullable End next;
 
-        @Nullable
-        End spare;
+        @Nullable End spare;
 
         final ArrayDeque<Frame> unsent = new ArrayDeque<>();
         long sendsUntilNanos;
@@ -401,8 +399,7 @@ final class SimNode {
     }
 
     /** Null if this node does not run that stage. */
-    @Nullable
-    StageModel stage(long pipeline, int number) {
+    @Nullable StageModel stage(long pipeline, int number) {
         Running stage = stages.get(new Place(pipeline, number));
         return stage == null ? null : stage.model;
     }

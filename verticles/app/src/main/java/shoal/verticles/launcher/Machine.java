@@ -332,8 +332,7 @@ public final class Machine implements AutoCloseable {
         return tracer;
     }
 
-    @Nullable
-    ComputePart compute() {
+    @Nullable ComputePart compute() {
         return compute;
     }
 

@@ -49,8 +49,7 @@ public final class SwarmView {
     }
 
     /** Null on a machine that may not ask. */
-    @Nullable
-    String page() {
+    @Nullable String page() {
         return page;
     }
 

@@ -53,8 +53,7 @@ final class RepositoryCache {
     }
 
     /** The commit that a revision stood for at the last download, or null. */
-    @Nullable
-    String commit(String revision) throws IOException {
+    @Nullable String commit(String revision) throws IOException {
         Path ref = root.resolve("refs").resolve(revision);
         String commit = Files.isRegularFile(ref)
                 ? Files.readString(ref, StandardCharsets.ISO_8859_1).strip()
@@ -63,8 +62,7 @@ final class RepositoryCache {
     }
 
     /** A commit's list, or null if the cache has no usable one. */
-    @Nullable
-    List<HubFile> files(String commit) throws IOException {
+    @Nullable List<HubFile> files(String commit) throws IOException {
         if (!Files.isReadable(tree(commit))) {
             return null;
         }
@@ -90,8 +88,7 @@ final class RepositoryCache {
     record Listed(String commit, HubFile file) {}
 
     /** The entry of a commit's list whose bytes lie at this real path, or null. */
-    @Nullable
-    Listed listing(Path realPath) throws IOException {
+    @Nullable Listed listing(Path realPath) throws IOException {
         for (String commit : LibraryFolders.names(root.resolve("snapshots"))) {
             for (HubFile file : Objects.requireNonNullElse(files(commit), List.<HubFile>of())) {
                 Path link = snapshot(commit).resolve(file.path());

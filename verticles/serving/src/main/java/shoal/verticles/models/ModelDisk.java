@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
@@ -62,14 +63,16 @@ final class ModelDisk {
     /**
      * @param paths the real paths of the file or its parts
      * @param caches as {@link OwnDownloads#places} gave them, if Shoal wrote the file. A later start may have other variables
+     * @param looks the size and time of each part of a set when it was hashed. The store keeps track of a single file
      */
     record Claim(
             String hash,
             String name,
             List<String> paths,
-            @Nullable Map<String, String> caches) implements DiskKeeper.Claim {
+            @Nullable Map<String, String> caches,
+            @Nullable String looks) implements DiskKeeper.Claim {
         Claim named(String other) {
-            return new Claim(hash, other, paths, caches);
+            return new Claim(hash, other, paths, caches, looks);
         }
 
         @Override
@@ -119,7 +122,7 @@ final class ModelDisk {
     synchronized void claim(Hash256 root, String name) {
         List<Claim> earlier = claimsOf(root);
         if (earlier.isEmpty()) {
-            put(new Claim(root.toHex(), name, List.of(), null));
+            put(new Claim(root.toHex(), name, List.of(), null, null));
         }
         earlier.forEach(claim -> put(claim.named(name)));
     }
@@ -190,7 +193,8 @@ final class ModelDisk {
         if (caches == null && cache.isOwn(Path.of(paths.getFirst()))) {
             caches = cache.places();
         }
-        var claim = new Claim(whole.piecesRoot().toHex(), name, paths, caches);
+        var claim =
+                new Claim(whole.piecesRoot().toHex(), name, paths, caches, parts.size() > 1 ? looksOf(parts) : null);
         put(claim);
         register(claim);
         bus.tell(
@@ -209,7 +213,7 @@ final class ModelDisk {
             for (Claim claim : claimsOf(root)) {
                 boolean isServed = claim.paths.size() == 1
                         ? store.find(root).filter(StoredFile::isWhole).isPresent()
-                        : !linksTo(claim.files()).isEmpty();
+                        : !linksTo(claim.files()).isEmpty() && isUnchanged(claim);
                 if (!isServed
                         && isHere(claim)
                         && !serve(claim.name, file, claim.files()).piecesRoot().equals(root)) {
@@ -249,6 +253,17 @@ final class ModelDisk {
         }
     }
 
+    private static String looksOf(List<Path> parts) {
+        return parts.stream()
+                .map(Path::toFile)
+                .map(part -> part.length() + "@" + part.lastModified())
+                .collect(Collectors.joining(" "));
+    }
+
+    private static boolean isUnchanged(Claim set) {
+        return set.looks == null || set.looks.equals(looksOf(set.files()));
+    }
+
     private static boolean isHere(Claim claim) {
         return !claim.paths.isEmpty() && claim.files().stream().allMatch(Files::exists);
     }
@@ -257,7 +272,8 @@ final class ModelDisk {
         return store.find(root)
                         .filter(file -> file.isWhole() && Files.exists(file.path()))
                         .isPresent()
-                || claimsOf(root).stream().anyMatch(claim -> claim.paths.size() > 1 && isHere(claim));
+                || claimsOf(root).stream()
+                        .anyMatch(claim -> claim.paths.size() > 1 && isHere(claim) && isUnchanged(claim));
     }
 
     synchronized DiskReport.Held held(Hash256 root, long owedBytes, String trouble) throws IOException {

@@ -120,7 +120,7 @@ public record SwarmChange(Path store) {
                         claim::equals,
                         moved == null
                                 ? claim.named("")
-                                : new ModelDisk.Claim(claim.hash(), "", List.of(moved.toString()), null));
+                                : new ModelDisk.Claim(claim.hash(), "", List.of(moved.toString()), null, null));
             }
         }
         return hasMoved;

@@ -73,8 +73,7 @@ final class ResponseStore {
             ResponseStore.this.put(Users.scope(user), id, json);
         }
 
-        @Nullable
-        String find(String id) {
+        @Nullable String find(String id) {
             return ResponseStore.this.find(Users.scope(user), id);
         }
 

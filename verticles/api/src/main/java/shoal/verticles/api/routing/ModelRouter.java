@@ -157,9 +157,15 @@ public final class ModelRouter {
             }
             boolean isFirst = ++admissions == 1;
             return demand.acquire(request, body, model, listed.kept(), pictures::spell)
-                    .compose(replica -> begin(new Routing.Wish(model.file(), isJob, replica.orElse(null), Set.of()))
-                            .recover(failure ->
-                                    isFirst ? demand.blameFiles(model, failure) : Future.failedFuture(failure)));
+                    .compose(
+                            replica -> begin(new Routing.Wish(model.file(), isJob, replica.orElse(null), Set.of()))
+                                    .recover(failure ->
+                                            isFirst ? demand.blameFiles(model, failure) : Future.failedFuture(failure)),
+                            // The machine with the files may only sleep.
+                            refusal -> pictures.of(request, false)
+                                    .compose(swarm -> isFirst ? wake(swarm, model) : Future.succeededFuture(false))
+                                    .otherwise(false)
+                                    .compose(woke -> woke ? admit(model, isJob) : Future.failedFuture(refusal)));
         }
 
         private Future<Boolean> begin(Routing.Wish wish) {
