@@ -54,7 +54,7 @@ public final class Access {
             throw ApiException.of(
                     403,
                     "host_not_allowed",
-                    "this server answers to localhost, not to " + authority + "; add that name to api.hosts");
+                    "this server answers to localhost, not to " + authority + "; add that name to api.hosts, or point a proxy at api.proxyPort");
         }
         request.next();
     }
