@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -25,7 +26,7 @@ import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 
 /** After a fault of a file or of its machine, a request is answered or told the cause, and the remedy that it is told works. */
-@Tag("loading")
+@Tag("waits")
 final class WaitsStoryTest {
     private final LocalHub hub = new LocalHub();
     private Testbed testbed;
@@ -215,5 +216,21 @@ final class WaitsStoryTest {
                 testbed.on("guest").join(desk.invitation("--right", "ask")).awaitStart();
         Files.delete(file);
         assertRefuses(guest, "changed, moved or deleted");
+    }
+
+    @Test
+    void anOwnerThatRestartedWhileCutOffServesOnceItIsBack() throws Exception {
+        Computer desk = testbed.on("desk").up().awaitStart();
+        Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("joined");
+        desk.command("pull", Checkout.MODEL.toString());
+        desk.command("config", "set", "memory", "1000000");
+        desk.cut();
+        desk.crash();
+        String said = ask(desk.restart()).body();
+        assertTrue(said.contains("too little memory"), said);
+        desk.reconnect();
+        testbed.await(() -> ask(desk).statusCode() == 200);
+        assertFalse(desk.said().contains("canary"), desk::said);
+        assertAnswers(laptop);
     }
 }

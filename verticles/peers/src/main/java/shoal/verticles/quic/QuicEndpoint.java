@@ -39,6 +39,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -107,6 +108,9 @@ public final class QuicEndpoint implements Peers {
     private final Acceptors acceptors = new Acceptors();
 
     private final Map<NodeId, QuicPeer> peers = new HashMap<>();
+    /** Connections under a {@link StaleCheck}. Callers wait for its verdict, since what they sent into a dead one would vanish unnoticed. */
+    private final Map<QuicPeer, Future<?>> doubted = new HashMap<>();
+
     private final Set<QuicPeer> connections = new HashSet<>();
     private final Set<QuicPeer> fromBeforeSleep = new HashSet<>();
     private final Map<Endpoint, Future<QuicPeer>> dialing = new HashMap<>();
@@ -568,7 +572,10 @@ public final class QuicEndpoint implements Peers {
         noticeSleep();
         QuicPeer known = peers.get(id);
         if (known != null && known.isOpen()) {
-            return Future.succeededFuture(known);
+            Future<?> verdict = doubted.get(known);
+            return verdict == null || verdict.isComplete()
+                    ? Future.succeededFuture(known)
+                    : verdict.transform(_ -> reach(id, hint));
         }
         List<Endpoint> hints = hint == null ? List.of() : hint.endpoints();
         boolean alone = hints.size() == 1
@@ -813,15 +820,21 @@ public final class QuicEndpoint implements Peers {
     }
 
     private void replaceIfDead(QuicPeer earlier, QuicPeer later) {
-        new StaleCheck(loop, earlier, later).isDead().onSuccess(isDead -> {
-            if (isDead) {
-                closed(earlier);
-                lost(earlier);
-                if (peers.putIfAbsent(later.id(), later) == null) {
-                    peerListeners.forEach(listener -> listener.accept(later));
-                }
-            }
-        });
+        Future<?> verdict = new StaleCheck(loop, earlier, later)
+                .isDead()
+                .map(isDead -> {
+                    if (isDead) {
+                        closed(earlier);
+                        lost(earlier);
+                        if (peers.putIfAbsent(later.id(), later) == null) {
+                            peerListeners.forEach(listener -> listener.accept(later));
+                        }
+                    }
+                    return isDead;
+                })
+                .timeout(StaleCheck.LONGEST_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+        doubted.put(earlier, verdict);
+        verdict.onComplete(_ -> doubted.remove(earlier, verdict));
     }
 
     private void lost(QuicPeer peer) {

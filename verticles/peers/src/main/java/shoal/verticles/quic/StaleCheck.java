@@ -18,6 +18,8 @@ record StaleCheck(ContextInternal loop, QuicPeer earlier, QuicPeer later) {
 
     /** A lossy link hardly loses so many pings in a row, with all their repetitions. */
     private static final int ROUNDS = 6;
+    /** The check goes on while neither connection answers, but nobody waits longer for it. */
+    static final long LONGEST_WAIT_MILLIS = 3 * ROUNDS * ROUND_MILLIS;
 
     /** Fails, or completes with false, if either connection closes meanwhile. */
     Future<Boolean> isDead() {

@@ -1,6 +1,5 @@
 package shoal.verticles.quic;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertSame;
 
 import io.vertx.core.Vertx;
@@ -42,10 +41,17 @@ class ReturnedPeerTest {
 
         laptop.mute();
         QuicEndpoint returned = open(laptop.identity());
+        var greeted = new CompletableFuture<PeerConnection>();
+        desk.onPeer(peer -> {
+            if (peer.contact().equals(returned.contact())) {
+                greeted.complete(peer);
+            }
+        });
         returned.connect(desk.contact()).await();
 
+        assertSame(
+                greeted.get(20, TimeUnit.SECONDS), desk.connect(laptop.nodeId()).await());
         assertSame(dead, lost.get(20, TimeUnit.SECONDS));
-        assertEquals(returned.contact(), desk.connect(laptop.nodeId()).await().contact());
         assertSame(alive, desk.connect(attic.nodeId()).await());
     }
 

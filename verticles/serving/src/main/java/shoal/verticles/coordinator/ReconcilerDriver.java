@@ -68,6 +68,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     private static final long GROUPS_REST_MILLIS = 120_000;
 
     private final Vertx vertx;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Commands commands;
     private final CoordinatorDriver driver;
@@ -90,6 +91,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
             GroupOrders orders,
             CoordinatorDriver driver) {
         this.vertx = endpoint.vertx();
+        this.endpoint = endpoint;
         this.bus = bus;
         this.commands = commands;
         this.driver = driver;
@@ -404,7 +406,9 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     }
 
     private void answer(long ticket, Supplier<Future<UpkeepInput>> planning) {
-        members.refresh()
+        endpoint.connected()
+                .compose(members::meet)
+                .compose(_ -> members.refresh())
                 .compose(_ -> planning.get())
                 .otherwise(failure -> new UpkeepInput.NotPlanned(
                         ticket,

@@ -54,7 +54,8 @@ public final class Access {
             throw ApiException.of(
                     403,
                     "host_not_allowed",
-                    "this server answers to localhost, not to " + authority + "; add that name to api.hosts, or point a proxy at api.proxyPort");
+                    "this server answers to localhost, not to " + authority
+                            + "; add that name to api.hosts, or point a proxy at api.proxyPort");
         }
         request.next();
     }

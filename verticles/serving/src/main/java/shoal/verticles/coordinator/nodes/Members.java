@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.wire.Availability;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
 import shoal.verticles.bus.Addresses;
@@ -32,6 +34,7 @@ import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.NodeNeeds;
 import shoal.verticles.driver.Pulse;
+import shoal.verticles.peer.PeerConnection;
 
 /** The nodes that could be given work: found in the DHT, or heard of when they say that they are up. One event loop. */
 public final class Members {
@@ -40,6 +43,8 @@ public final class Members {
 
     private static final long LATER_LOOK_MILLIS = 10_000;
     private static final long REST_MILLIS = 120_000;
+    /** A connection outlives its machine by seconds, and a plan must not wait for the dead. */
+    private static final long MEETING_MILLIS = 500;
 
     private final Vertx vertx;
     private final CommandBus bus;
@@ -107,10 +112,7 @@ public final class Members {
                     var answers = new ArrayList<Future<?>>();
                     for (SignedRecord signed : providers.records()) {
                         NodeId id = signed.record().provider().id();
-                        if (Coordinators.mayCompute(signed.record())
-                                && !others.contains(id)
-                                && !known.containsKey(id)
-                                && !watch.isLost(id)) {
+                        if (Coordinators.mayCompute(signed.record()) && isNew(id)) {
                             answers.add(ask(id, "discovered in the DHT"));
                         }
                     }
@@ -120,6 +122,20 @@ public final class Members {
                     LOG.debug("the DHT was not asked: {}", failure.getMessage());
                     return Future.succeededFuture();
                 });
+    }
+
+    /** Asks the connected machines that are not known yet. One that was cut off when this coordinator began never says that it is up. */
+    public Future<?> meet(List<PeerConnection> connected) {
+        return Future.join(connected.stream()
+                        .filter(peer -> peer.has(Feature.MACHINE) && peer.isTrusted() && isNew(peer.id()))
+                        .map(peer -> ask(peer.id(), "answers in the swarm"))
+                        .toList())
+                .timeout(MEETING_MILLIS, TimeUnit.MILLISECONDS)
+                .otherwiseEmpty();
+    }
+
+    private boolean isNew(NodeId id) {
+        return !others.contains(id) && !known.containsKey(id) && !watch.isLost(id);
     }
 
     /** Asks a node what it can do, and counts on it from then on. */
