@@ -200,7 +200,7 @@ test("the page says what it waits for, from before its scripts to a document's t
     });
   };
   hold("/page/main.js", readFileSync(`${files}/main.js`));
-  hold("/v1/models", desk.answers["/v1/models"]);
+  hold("/v1/models", /** @type {object} */ (desk.answers["/v1/models"]));
   hold("/v1/shoal/documents", { text: "word ".repeat(100), pages: 1 });
   await page.goto(desk.origin, { waitUntil: "commit" });
   await page.getByText("Loading the page …").waitFor();
