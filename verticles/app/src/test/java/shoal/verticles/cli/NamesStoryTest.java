@@ -91,6 +91,7 @@ final class NamesStoryTest {
                         .said()
                         .contains("tutor cannot be loaded: its files were changed"),
                 () -> "the model is not known to be lost");
+        assertRefused("a copy of model.gguf, and its files were changed", ann.attempt("pull", "tutor"));
 
         hub.files.put("tales.gguf", Checkout.variant(3));
         hub.gated = true;

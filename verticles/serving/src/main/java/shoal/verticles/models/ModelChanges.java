@@ -83,8 +83,13 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
                 .filter(now -> now.state() == Survey.State.PULLING)
                 .isPresent();
         if (!isComing && entry != null && entry.isCopy()) {
+            String trouble = standing(name.shown(), before)
+                    .filter(now -> now.state() == Survey.State.INCOMPLETE)
+                    .map(now -> ", and " + now.reason().replace(" Pull it again.", ""))
+                    .orElse(".");
             throw new CommandException(
-                    ErrorCode.MALFORMED, entry.name() + " is a copy of " + entry.source() + ". Pull that.");
+                    ErrorCode.MALFORMED,
+                    entry.name() + " is a copy of " + entry.source() + trouble + " Pull the original.");
         }
         Pull own = isComing ? null : pulls.begin(name, host.withHubToken(order.hubToken()));
         var step = Progress.step(Pulls.BEGINNING);
