@@ -64,7 +64,7 @@ final class EarlierMachinesIT {
         assertEquals("oh\ufffdiqnfN a\ufffdoh", complete(PULLED, "Once upon a time number 0", 8, ANNS_KEY));
         assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", complete("keeper", "Once upon a time number 0", 8, ANNS_KEY));
         String members = command("members");
-        assertTrue(members.matches("(?s).*laptop +8c3ca9ed +standby, admin .*"), members);
+        assertTrue(members.matches("(?s).*laptop +8c3ca9ed +standby, admin, copy 0 % .*"), members);
         String people = command("people");
         assertTrue(people.matches("(?s).*Ann +chat .*phone.*") && !people.contains("never"), people);
     }
