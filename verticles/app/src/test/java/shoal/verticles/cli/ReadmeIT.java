@@ -3,6 +3,7 @@ package shoal.verticles.cli;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -130,7 +131,7 @@ final class ReadmeIT {
         desk.command("pull", Checkout.MODEL.toString());
         JsonNode before = complete(model, "Once upon a time", 16).required("choices");
         byte[] right = Files.readAllBytes(Checkout.MODEL);
-        Path copy = laptopsFileOf(right.length);
+        Path copy = laptopsFilesOf(right.length).getFirst();
         byte[] held = Files.readAllBytes(copy); // The laptop may have only its own layers so far.
         int[] places = IntStream.iterate(right.length / 8, at -> at < right.length, at -> at + 200_000)
                 .filter(at -> held[at] == right[at] && held[at] != 0)
@@ -148,8 +149,13 @@ final class ReadmeIT {
         Testbed.await(
                 () -> {
                     try {
-                        byte[] now = Files.readAllBytes(laptopsFileOf(right.length));
-                        return IntStream.of(places).anyMatch(at -> now[at] == right[at]);
+                        for (Path file : laptopsFilesOf(right.length)) {
+                            byte[] now = Files.readAllBytes(file);
+                            if (IntStream.of(places).anyMatch(at -> now[at] == right[at])) {
+                                return true;
+                            }
+                        }
+                        return false;
                     } catch (NoSuchFileException moved) {
                         return false;
                     }
@@ -158,17 +164,19 @@ final class ReadmeIT {
         assertEquals(before, complete(model, "Once upon a time", 16).path("choices"), testbed::said);
     }
 
-    /** A file moves to the second folder when it is whole, and back when it is damaged. */
-    private static Path laptopsFileOf(long bytes) throws NoSuchFileException {
+    /**
+     * A file moves to the second folder when it is whole, and back when it is damaged. If the store sees its new time first, it keeps
+     * the file as one that the user has changed, and fetches another.
+     */
+    private static List<Path> laptopsFilesOf(long bytes) {
         return Stream.of("partial", "shards")
                 .flatMap(folder -> Stream.of(directory
                         .resolve("laptop/models_cache/join/node/" + folder)
                         .toFile()
                         .listFiles()))
                 .filter(file -> file.length() == bytes)
-                .findFirst()
-                .orElseThrow(() -> new NoSuchFileException("the laptop's copy"))
-                .toPath();
+                .map(File::toPath)
+                .toList();
     }
 
     private static Streams smol(int tokens) throws Exception {
