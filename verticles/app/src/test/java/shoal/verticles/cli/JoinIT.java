@@ -106,7 +106,7 @@ final class JoinIT {
             String status = attic.attempt("status").out();
             assertTrue(
                     status.matches(
-                            "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby +this machine.*attic – kitchen +direct .*"),
+                            "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby(, copy \\d+ %)? +this machine.*attic – kitchen +direct .*"),
                     status);
 
             try (var orders = new Orders(Environment.ofProcess(), kitchen.home.resolve("models_cache/up"), "a test")) {
@@ -123,7 +123,7 @@ final class JoinIT {
             assertEnds(testbed.on("attic").join(code).machine(), 1, "shoal: the invitation was withdrawn");
 
             var cellar = testbed.on("cellar").join(kitchen.invitation(), "--log-level", "info");
-            kitchen.awaitLine("cellar joined: it computes and stands by");
+            kitchen.awaitLine("cellar joined: it computes, and copies the models to stand by");
             try (var atCellar = new Streams(cellar.api(), TOKENS)) {
                 atCellar.awaitSwarm(swarm -> swarm.path("nodes")
                         .valueStream()
