@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 
 lanes=()
+passed_files=()
 
 open_logs() { # NAME: of the folder that the next lanes write to
   logs=target/suite/$1
@@ -49,18 +50,23 @@ lane() {
     until mkdir "$logs/printing" 2>/dev/null; do sleep 0.1; done # Lanes that end together would mix their lines.
     printf '%s%s %s in %d s (%s.log)\n' "${report:+$report$'\n'}" "$name" $verdict $((SECONDS - began)) "$logs/$name"
     rmdir "$logs/printing"
-    [ $verdict = passed ]
+    [ $verdict != passed ] || : >"$logs/$name.passed"
   ) </dev/null &
   set +m
   lanes+=($!)
+  passed_files+=("$logs/$name.passed")
 }
 
 await_lanes() { # fails if any lane did
   local one status=0
   for one in ${lanes[@]+"${lanes[@]}"}; do
-    wait "$one" || status=1
+    wait "$one" 2>/dev/null || true # Bash may have forgotten a lane that ended long ago.
+  done
+  for one in ${passed_files[@]+"${passed_files[@]}"}; do
+    [ -e "$one" ] || status=1
   done
   lanes=()
+  passed_files=()
   return $status
 }
 
