@@ -111,6 +111,9 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
     /** The files of {@code up} that this start has looked at. */
     private final Set<String> described = new HashSet<>();
 
+    /** Whether a file has changed during this turn, which may then have described its old bytes. */
+    private boolean hasChanged;
+
     private final Set<ModelFiles> held = new LinkedHashSet<>();
     private final Set<ModelFiles> whole = new HashSet<>();
 
@@ -146,9 +149,15 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
                 attempts = 0;
                 retry(nowNanos);
             }
-            case Input.Changed() -> described.clear();
+            case Input.Changed() -> {
+                described.clear();
+                hasChanged = true;
+            }
             case Input.Hurry() -> dueNanos = nowNanos;
-            case Input.Looked disk -> plan(disk, nowNanos);
+            case Input.Looked disk -> {
+                hasChanged = false;
+                plan(disk, nowNanos);
+            }
             case Input.Worked(Set<Chore> undone) -> worked(undone, nowNanos);
             case Input.Brought(ModelFiles files, boolean isWhole) -> {
                 bringing.remove(files);
@@ -183,7 +192,9 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
         isInTurn = false;
         for (Chore chore : chores) {
             if (chore instanceof Chore.Describe(ModelEntry entry) && !undone.contains(chore)) {
-                described.add(entry.file());
+                if (!hasChanged) {
+                    described.add(entry.file());
+                }
             } else if (chore instanceof Chore.Bring(ModelFiles files, boolean _) && undone.contains(chore)) {
                 bringing.remove(files);
             }

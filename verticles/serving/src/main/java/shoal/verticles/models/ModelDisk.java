@@ -236,13 +236,10 @@ final class ModelDisk {
                 && claimsOf(root).stream().anyMatch(ModelDisk::isHere);
     }
 
-    /** How much the piece server has yet to hash behind the link of {@code up} for these weights. It leaves a file alone that is cut short. */
+    /** The size of the changed file behind the link of {@code up}, until it is hashed and listed in place of these weights; 0 if it is cut short. */
     long unhashedBytes(Frame.FileEntry weights) {
         Path link = book.namedLinks().resolve(weights.name());
-        if (store.find(weights.piecesRoot()).isPresent()
-                || store.list().stream()
-                        .anyMatch(other ->
-                                other.isWhole() && other.metainfo().name().equals(weights.name()))) {
+        if (store.find(weights.piecesRoot()).isPresent()) {
             return 0;
         }
         try {
