@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.Template;
 import shoal.codec.base.Bounds;
@@ -67,7 +68,7 @@ final class MessageAdapter {
         }
     }
 
-    /** Merges each run of system messages that the template would drop or refuse: into one, or into the user's next message. */
+    /** Merges each run of system messages that the template would drop or refuse: into one, or into the user's message beside it. */
     private List<Map<String, @Nullable Object>> placeSystem(List<Map<String, @Nullable Object>> messages) {
         List<Map<String, @Nullable Object>> placed = new ArrayList<>();
         List<String> waiting = new ArrayList<>();
@@ -87,7 +88,16 @@ final class MessageAdapter {
                 }
                 placed.add(message);
             } else if (!(at == 0 ? probe.readsSystem() : probe.readsLaterSystem())) {
-                waiting.addAll(texts);
+                if (!placed.isEmpty()
+                        && isText(placed.getLast(), "user")) { // It goes where it went while it was the last message.
+                    placed.getLast()
+                            .put(
+                                    "content",
+                                    lines(Stream.concat(Stream.of(text(placed.getLast())), texts.stream())
+                                            .toList()));
+                } else {
+                    waiting.addAll(texts);
+                }
             } else if (run.size() == 1 || probe.readsSecondSystem()) {
                 placed.addAll(run);
             } else {

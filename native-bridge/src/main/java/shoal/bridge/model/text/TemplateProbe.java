@@ -91,8 +91,15 @@ final class TemplateProbe {
         return showsBoth(List.of(message("system", FIRST), message("system", SECOND), QUESTION));
     }
 
+    /** A template that moves it to the top would change the prompt's beginning in each turn, which defeats the prefix cache. */
     boolean readsLaterSystem() {
-        return showsBoth(List.of(message("system", FIRST), QUESTION, ANSWER, message("system", SECOND), FOLLOW_UP));
+        String prompt = render(List.of(
+                message("system", FIRST),
+                QUESTION,
+                message("assistant", "probeAnswer"),
+                message("system", SECOND),
+                FOLLOW_UP));
+        return prompt.contains(FIRST) && prompt.indexOf(SECOND) > prompt.indexOf("probeAnswer");
     }
 
     /** Whether the template pastes arguments in as they are, so that an object would fail or come out in Python's notation. */

@@ -6,7 +6,6 @@ import static shoal.verticles.api.http.Fields.list;
 import static shoal.verticles.api.http.Fields.text;
 
 import java.util.List;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import shoal.verticles.api.generation.ChatBody;
 import shoal.verticles.api.generation.Contents;
@@ -21,16 +20,12 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Rewrites a body of {@code /v1/messages} to OpenAI's chat form. */
 final class MessageRequest {
-    /** Claude Code puts this line first and changes it in every request, which would defeat the prefix cache. */
-    private static final Pattern BILLING_LINE = Pattern.compile("^x-anthropic-billing-header:.*\\R?");
 
     private MessageRequest() {}
 
     static ObjectNode toChat(ObjectNode body) {
         var chat = new ChatBody(body);
-        String system = BILLING_LINE
-                .matcher(Contents.text(body.path("system"), "system"))
-                .replaceFirst("");
+        String system = Contents.text(body.path("system"), "system");
         if (!system.isEmpty()) {
             chat.message("system", system);
         }

@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.Warnings;
@@ -20,6 +22,9 @@ import tools.jackson.databind.node.ObjectNode;
 /** Brings the messages of OpenAI's chat form, with its older and other vendors' spellings, into the one form that templates are given. */
 public final class MessageFields {
     private static final Set<String> THOUGHT_PARTS = Set.of("thinking", "reasoning");
+
+    /** Claude Code puts this line first and changes it in every request, which would defeat the prefix cache. Gateways pass it on. */
+    private static final Pattern BILLING_LINE = Pattern.compile("^x-anthropic-billing-header:.*\\R?");
 
     private MessageFields() {}
 
@@ -38,6 +43,8 @@ public final class MessageFields {
 
     /** Rewrites the roles, thoughts and calls in place. */
     static void normalise(ArrayNode messages) {
+        dropBillingLine(messages);
+        joinThoughts(messages);
         String lastCall = "call_0";
         for (int i = 0; i < messages.size(); i++) {
             String path = "messages[" + i + "]";
@@ -73,6 +80,38 @@ public final class MessageFields {
                                     "arguments",
                                     ToolFields.customArguments(text(custom, inner, "input"))
                                             .toString());
+                }
+            }
+        }
+    }
+
+    private static void dropBillingLine(ArrayNode messages) {
+        if (!(messages.get(0) instanceof ObjectNode first)) {
+            return;
+        }
+        ObjectNode holder = first.at("/content/0") instanceof ObjectNode part ? part : first;
+        String field = holder == first ? "content" : "text";
+        Matcher line = BILLING_LINE.matcher(holder.path(field).asString(""));
+        if (Set.of("system", "developer").contains(first.path("role").asString("")) && line.find()) {
+            String rest = line.replaceFirst("");
+            holder.put(field, rest);
+            if (rest.isEmpty() && first.path("content") instanceof ArrayNode parts && parts.size() > 1) {
+                parts.remove(0);
+            } else if (rest.isEmpty() && messages.size() > 1) {
+                messages.remove(0);
+            }
+        }
+    }
+
+    /** Continue sends an answer's reasoning as a message of its own before it. One that no answer follows was interrupted. */
+    private static void joinThoughts(ArrayNode messages) {
+        for (int i = messages.size() - 1; i >= 0 && messages.size() > 1; i--) {
+            if (THOUGHT_PARTS.contains(messages.get(i).path("role").asString(""))) {
+                String thought = Contents.text(messages.remove(i).path("content"), "messages[" + i + "].content");
+                if (messages.path(i) instanceof ObjectNode answer
+                        && answer.path("role").asString("").equals("assistant")
+                        && Contents.thought(answer).isEmpty()) {
+                    answer.put("reasoning_content", thought);
                 }
             }
         }

@@ -14,6 +14,11 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
     /** A truncated prompt leaves this part of the context to an answer that may be as long. */
     private static final int ANSWER_PART = 4;
 
+    private static final int STEPS = 4;
+
+    /** A shorter conversation is read again in a moment, and has no turn to spare. */
+    private static final int LEAST_CACHED = 1024;
+
     /**
      * Blocks. A conversation loses its oldest turns, a text its first tokens, and a gap its outer ends. The result may still not fit the context.
      *
@@ -61,7 +66,10 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
         IntUnaryOperator size = cut -> images == null
                 ? model.encode(turns.from(cut, chat), null).size()
                 : images.prompt(turns.from(cut, images.marked())).tokens().size();
-        int cut = turns.firstCut(each -> size.applyAsInt(each) <= limit);
+        // Whole steps are left out, so the cut stays in its place for several turns, and the prefix cache holds.
+        int step = limit < LEAST_CACHED ? 1 : limit / STEPS;
+        int most = tokens - Math.ceilDiv(tokens - limit, step) * step;
+        int cut = turns.firstCut(each -> size.applyAsInt(each) <= most);
         if (isNamed && size.applyAsInt(cut) > limit) {
             throw new CommandException("truncate_prompt_tokens is " + limit
                     + ", but the system prompt and the newest turn have " + size.applyAsInt(cut)
