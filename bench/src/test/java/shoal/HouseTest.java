@@ -160,7 +160,7 @@ class HouseTest {
         may("codec.serving.world", "codec.member", "codec.swarm");
         may("verticles.swarmstate", "verticles.client");
         may("verticles.api.routing", "codec.command", "verticles.client");
-        may("verticles.machine", "verticles.inferencestage");
+        may("verticles.machine", "verticles.inferencestage", "verticles.forecast");
         // These read the picture of the swarm, or a part of it.
         for (String reader : List.of(
                 "api",

@@ -260,7 +260,7 @@ function whyWaiting(reply, since, model) {
   if (reply.note) return `${reply.note} ${awaited.has(reply) ? `${awaited.get(reply)} …${waited(since)}` : ""}`;
   if (isLost) return `${others().length ? "Looking for another machine" : "Waiting for Shoal"} …${waited(since)}`;
   const hasBegun = reply.content || reply.thought;
-  const told = (hasBegun ? undefined : model?.reason) || awaited.get(reply);
+  const told = awaited.get(reply) || (hasBegun ? undefined : model?.reason);
   if (told) return sentence(told);
   if (hasBegun) return waited(since) && `Waiting for the next word …${waited(since)}`;
   if (!model?.ready) return `Waiting for the model …${waited(since)}`;

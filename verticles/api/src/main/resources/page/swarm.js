@@ -1,5 +1,6 @@
 // The swarm's panel: the ring, and a card for each machine.
 
+import { lookUp } from "./api.js";
 import { byId, element, update } from "./dom.js";
 import { bytes, counted, dotted, percent, rounded, sentence } from "./format.js";
 import { ring } from "./ring.js";
@@ -44,6 +45,7 @@ const helped = (id, { groups = [] }) =>
 /** @param {import("./models.js").Model | undefined} model */
 export function showNoPipeline(model) {
   panel.className = "resting";
+  reading.hidden = true;
   byId("machines", HTMLElement).replaceChildren();
   byId("summary", HTMLElement).textContent = model
     ? model.reason
@@ -52,8 +54,32 @@ export function showNoPipeline(model) {
     : "No model is loaded.";
 }
 
+const reading = byId("reading", HTMLElement);
+const READING_MILLIS = 1500;
+let lookedAt = 0;
+
+/**
+ * All people get the same feed, so each page asks for its own person's prompts.
+ * @param {Swarm | undefined} swarm
+ */
+async function showReading(swarm) {
+  if (!swarm?.generations || swarm.tokens_per_second) {
+    reading.hidden = true;
+    lookedAt = 0;
+    return;
+  }
+  lookedAt ||= Date.now();
+  if (Date.now() - lookedAt < READING_MILLIS) return;
+  lookedAt = Date.now();
+  /** @type {{prompts?: {text: string}[]} | undefined} */
+  const told = await lookUp(`v1/shoal/nodes?model=${encodeURIComponent(swarm.model ?? "")}`);
+  reading.textContent = (told?.prompts ?? []).map(({ text }) => sentence(text)).join(" ");
+  reading.hidden = !lookedAt || !reading.textContent;
+}
+
 /** @param {Swarm | undefined} swarm */
 export function showSwarm(swarm) {
+  showReading(swarm).catch(() => (reading.hidden = true));
   if (swarm) panel.classList.remove("resting");
   panel.classList.toggle("stale", !swarm);
   panel.classList.toggle("flowing", Boolean(swarm?.generations));

@@ -9,8 +9,11 @@ public final class Abilities {
     /** Llama models that take pictures. */
     public static final String IDEFICS = "idefics3";
 
+    /** It runs some of its loaded layers as a stage, and copies KV pages between stages. */
+    public static final String SECTIONS = "sections";
+
     /** Those of this version. */
-    public static final List<String> LISTED = List.of(OVERLAYS, IDEFICS, "Q1_0", "Q2_0", "NVFP4");
+    public static final List<String> LISTED = List.of(OVERLAYS, IDEFICS, SECTIONS, "Q1_0", "Q2_0", "NVFP4");
 
     private Abilities() {}
 }

@@ -192,7 +192,8 @@ public sealed interface Command {
             int contextLength,
             boolean close,
             Term term,
-            @Nullable Senders senders)
+            @Nullable Senders senders,
+            boolean section)
             implements Command {
         public static final String NAME = "EXECUTE_TASK";
         public static final String TASK_TYPE = "ai_inference";
@@ -201,6 +202,38 @@ public sealed interface Command {
             requireRange("stage", stage, 0, Frame.GenerationStarted.MAX_STAGES - 1);
             requireRange("shard_id", shardId, 0, MAX_SHARD_ID);
             requireRange("context_length", contextLength, 1, Frame.Activation.MAX_POSITION);
+        }
+
+        /** For loaded layers as a whole. A {@link #section} is some of them, and needs {@link Abilities#SECTIONS}. */
+        public ExecuteTask(
+                long pipeline,
+                Epoch epoch,
+                int stage,
+                int shardId,
+                LayerRange layers,
+                Hash256 infoHash,
+                @Nullable Contact next,
+                Contact coordinator,
+                ActivationType activations,
+                int contextLength,
+                boolean close,
+                Term term,
+                @Nullable Senders senders) {
+            this(
+                    pipeline,
+                    epoch,
+                    stage,
+                    shardId,
+                    layers,
+                    infoHash,
+                    next,
+                    coordinator,
+                    activations,
+                    contextLength,
+                    close,
+                    term,
+                    senders,
+                    false);
         }
 
         /** As an older coordinator sends it, which names no senders. */

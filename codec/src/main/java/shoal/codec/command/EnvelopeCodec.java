@@ -160,6 +160,9 @@ public final class EnvelopeCodec {
                 params.put("close", task.close());
                 params.put("model", task.term().model().toHex());
                 params.put("term", task.term().number());
+                if (task.section()) {
+                    params.put("section", true);
+                }
                 Command.Senders senders = task.senders();
                 if (senders != null) {
                     ObjectNode named = params.putObject("senders");
@@ -640,7 +643,8 @@ public final class EnvelopeCodec {
                 params.integer("context_length"),
                 params.flagOr("close", false),
                 new Command.Term(params.hash("model"), params.integer("term")),
-                params.has("senders") ? senders(params.object("senders")) : null);
+                params.has("senders") ? senders(params.object("senders")) : null,
+                params.flagOr("section", false));
     }
 
     private static Command.Senders senders(Fields json) {

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -385,6 +386,31 @@ final class AdmittedSequences {
         }
     }
 
+    /** The stages have been given the sequence's pages up to here, and the state there. */
+    void skip(Sequence sequence, int to) {
+        sequence.computed = to;
+        sequence.dispatched = to;
+        if (pool.hasStates()) {
+            SnapshotPlan plan = sequence.snapshots;
+            List<Integer> wanted = Stream.concat(
+                            Stream.of(to), plan.landmarks().stream().filter(plan::has))
+                    .distinct()
+                    .toList();
+            plan.hold(wanted.subList(0, roomForSnapshots(sequence, wanted.size())));
+            sequence.listedSnapshots = plan.upTo(to).size();
+            pool.charge(sequence, 1 + Math.max(SnapshotPlan.RESERVED, sequence.listedSnapshots));
+        }
+        computed(sequence);
+    }
+
+    void makeRoom(int pages) {
+        makeRoom(pages, leastStates(), null);
+    }
+
+    Scheduler.@Nullable Divergence divergence(Sequence wanted) {
+        return index.divergence(wanted);
+    }
+
     /** Restarts the sequence from position 0, in its own pages. */
     void recompute(Sequence sequence) {
         if (!sequence.active) {
@@ -407,6 +433,7 @@ final class AdmittedSequences {
             sequence.asideUntilNanos = 0;
             sequence.setBack = false;
             sequence.yields = false;
+            sequence.lastChunk = null;
             sequence.ahead.interrupt();
             if (sequence.parent != null) {
                 recompute(sequence);

@@ -5,6 +5,8 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongToIntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
@@ -47,6 +49,9 @@ final class Batching {
     private @Nullable Group refill;
     private int stages = 1;
     private long turn;
+    private LongToIntFunction bounds = _ -> Integer.MAX_VALUE;
+    private BooleanSupplier mayGrow = () -> false;
+    private ChunkGrowth growth = new ChunkGrowth();
     private boolean hasPart;
     private double stepMicros;
     private int unmeasured;
@@ -67,6 +72,15 @@ final class Batching {
         traits = theirs;
         speculation.setTraits(theirs);
         stages = count;
+        growth = new ChunkGrowth();
+    }
+
+    void pauseAt(LongToIntFunction positions) {
+        bounds = positions;
+    }
+
+    void growIf(BooleanSupplier mayPay) {
+        mayGrow = mayPay;
     }
 
     List<Slice> slices() {
@@ -102,6 +116,10 @@ final class Batching {
         if (batch.slices.size() == 1) {
             int slowest = Collections.max(busyMicros);
             sizing.tookAlone(tokens, slowest);
+            growth.took(batch.sequences.getLast().id(), tokens, slowest);
+            if (tokens > LEAST_CHUNK) {
+                batch.sequences.getLast().lastChunk = new Scheduler.Chunk(tokens, busyMicros);
+            }
             partMicros = tokens > LEAST_CHUNK ? slowest : partMicros;
         } else if (batch.stepMicros > 0) {
             sizing.tookBeside(tokens, micros - batch.stepMicros);
@@ -259,6 +277,7 @@ final class Batching {
         for (Sequence sequence : ready) {
             int tokens =
                     sequence.unsent() == 0 ? 0 : answering && !isUrgent(sequence) ? beside(sequence) : alone(sequence);
+            tokens = Math.min(tokens, bounds.applyAsInt(sequence.id()) - sequence.dispatched);
             if (tokens > 0 && room > 0) {
                 add(sequence, snapshots.forWork(sequence, slice(sequence, Math.min(tokens, room))));
                 sequence.partTurn = turn;
@@ -321,6 +340,15 @@ final class Batching {
 
     /** Returns the chunk size while no sequence decodes. */
     private int alone(Sequence prompt) {
+        boolean mayBeLong = mayGrow.getAsBoolean()
+                && admitted.active().size() == 1
+                && admitted.queue.size() == 0
+                && prompt.scores.areComplete();
+        // Several stages work side by side only on several chunks.
+        int share = (prompt.size() - prompt.cached) / (stages == 1 ? 1 : 2 * stages) / MOST_CHUNK * MOST_CHUNK;
+        if (mayBeLong && share > MOST_CHUNK) {
+            return Math.min(growth.next(prompt.id()), share);
+        }
         if (!cost.isKnown()) {
             return FIRST_CHUNK;
         }

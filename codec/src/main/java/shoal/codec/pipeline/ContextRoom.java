@@ -32,6 +32,16 @@ final class ContextRoom {
         offered = offer;
     }
 
+    /** A node's own setting, its GPU or another model make it offer clearly less than its memory holds. */
+    boolean isBoundByMemory() {
+        return offered != null
+                && (routes.serving == null
+                        || !offered.epoch().equals(routes.serving.epoch())
+                        || offeredBesideOldLayers
+                                && routes.serving.nodes().stream().anyMatch(layers::isUnloading)
+                        || isShort(offered.context() + offered.context() / 8));
+    }
+
     /** Other models have come or gone. */
     void shareChanged() {
         rejoinDue |= routes.serving != null;

@@ -20,6 +20,9 @@ public final class Fitting {
     /** The missing bytes are found to one part in so many. */
     private static final int PRECISION = 100;
 
+    /** A longer context than is needed may lengthen a token by this factor. */
+    private static final double ROOMY_SLOWDOWN = 1.05;
+
     private final List<Cut> cuts;
     private final Function<Cut, MixturePlanner.@Nullable Choice> mixtures;
 
@@ -66,23 +69,53 @@ public final class Fitting {
         }
         int low = MemoryAccount.leastContext(wanted);
         Cut finest = new Cut(cuts.getLast().parts(), cuts.getLast().question().anyRoute());
-        Fit longest;
+        Fit least;
         try {
-            longest = place(finest.at(low));
+            least = place(finest.at(low));
         } catch (PlacementPlanner.NoPlacementException refusal) {
             throw new PlacementPlanner.NoPlacementException(
                     String.valueOf(refusal.getMessage()), missingBytes(finest.at(low)));
         }
-        for (int high = wanted; high - low > STEP; ) {
+        Fit longest = lengthen(finest, least, wanted);
+        return Objects.requireNonNullElse(first(longest.context()), longest);
+    }
+
+    /** @param tooLong a context that does not fit */
+    private Fit lengthen(Cut cut, Fit fit, int tooLong) {
+        Fit longest = fit;
+        for (int low = fit.context(), high = tooLong; high - low > STEP; ) {
             int middle = low + Math.max(STEP, (high - low) / 2 / STEP * STEP);
-            if (attempt(finest.at(middle)) instanceof Fit longer) {
+            if (attempt(cut.at(middle)) instanceof Fit longer) {
                 longest = longer;
                 low = middle;
             } else {
                 high = middle;
             }
         }
-        return Objects.requireNonNullElse(first(low), longest);
+        return longest;
+    }
+
+    /** The longest context, up to so many positions, that any placement holds; 0 if none holds the model. */
+    public int longestContext(int most) {
+        Cut finest = new Cut(cuts.getLast().parts(), cuts.getLast().question().anyRoute());
+        if (attempt(finest.at(most)) instanceof Fit whole) {
+            return whole.context();
+        }
+        return attempt(finest.at(MemoryAccount.leastContext(most))) instanceof Fit least
+                ? lengthen(finest, least, most).context()
+                : 0;
+    }
+
+    /** A plan with room for {@link MemoryAccount#ROOMY_CONTEXT}, if one is about as fast as this fit; otherwise the fit. */
+    public Fit roomy(Fit fit) {
+        Cut longer = fit.cut().at(MemoryAccount.ROOMY_CONTEXT);
+        return longer.question().cuts().positions() > fit.context()
+                        && Moving.kind(fit) == MixturePlanner.Kind.LAYERS
+                        && attempt(longer) instanceof Fit roomy
+                        && Moving.kind(roomy) == MixturePlanner.Kind.LAYERS
+                        && Moving.score(roomy.plan()) <= ROOMY_SLOWDOWN * Moving.score(fit.plan())
+                ? roomy
+                : fit;
     }
 
     /** As {@link #place}, for a model that is not loaded yet. It uses the layers on the disks, unless another plan is clearly better. */

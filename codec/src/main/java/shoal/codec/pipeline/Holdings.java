@@ -32,6 +32,9 @@ final class Holdings {
 
     private ModelParts parts;
 
+    /** A spare needs no more room than this. One with a shorter context than its stage is better than none. */
+    private final int spareContext;
+
     /** Of each range's nodes, the first one computes it if it is in the cut. */
     private final Map<LayerRange, List<NodeId>> ready = new HashMap<>();
 
@@ -42,6 +45,7 @@ final class Holdings {
 
     Holdings(ModelParts parts, List<LayerRange> cut) {
         this.parts = parts;
+        spareContext = context();
         this.cut = cut;
     }
 
@@ -168,7 +172,7 @@ final class Holdings {
     /** Chooses the spares and reserves that are still missing. They count as being made from now on. */
     List<Holding> nextSpares(List<Member> working) {
         var next = new ArrayList<Holding>();
-        List<Long> sizes = cut.stream().map(parts::memory).toList();
+        List<Long> sizes = cut.stream().map(spareParts()::memory).toList();
         List<PlacementPlanner.Candidate> candidates = working.stream()
                 .filter(node -> !reserves.containsKey(node.id()))
                 .map(this::candidate)
@@ -193,6 +197,10 @@ final class Holdings {
         }
         making.addAll(next);
         return next;
+    }
+
+    private ModelParts spareParts() {
+        return parts.withContext(Math.min(context(), spareContext));
     }
 
     /** Returns the holdings as they will be once all spares have loaded. */
@@ -231,7 +239,7 @@ final class Holdings {
         }
         reserves.values().forEach(layers -> parts.within(layers).forEach(bare::clear));
         int first = bare.stream()
-                .filter(part -> parts.memory(part, part) <= node.memoryBytes())
+                .filter(part -> spareParts().memory(part, part) <= node.memoryBytes())
                 .findFirst()
                 .orElse(-1);
         if (first < 0) {
@@ -240,7 +248,7 @@ final class Holdings {
         // A stage cannot span shard files, and a cut that is as fine as the parts is one of files.
         int most = cut.size() == parts.ranges().size() ? first : parts.ranges().size() - 1;
         int last = first;
-        while (last < most && bare.get(last + 1) && parts.memory(first, last + 1) <= node.memoryBytes()) {
+        while (last < most && bare.get(last + 1) && spareParts().memory(first, last + 1) <= node.memoryBytes()) {
             last++;
         }
         return new Holding(node.id(), parts.layers(first, last));

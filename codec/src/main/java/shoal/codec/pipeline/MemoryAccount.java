@@ -12,6 +12,9 @@ public record MemoryAccount(long bytes, List<Stage> stages) {
     /** Unless a context length is set, placements leave room for so many positions. */
     public static final int USUAL_CONTEXT = 4096;
 
+    /** Where it costs no speed, placements leave room for so many. A coding agent's first turn has half as many. */
+    public static final int ROOMY_CONTEXT = 32_768;
+
     /** A model that fits only with fewer positions is refused. */
     public static final int LEAST_CONTEXT = 256;
 

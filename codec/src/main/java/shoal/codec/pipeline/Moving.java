@@ -51,7 +51,7 @@ public final class Moving {
                 .sum();
     }
 
-    private static MixturePlanner.Kind kind(Fitting.Fit fit) {
+    static MixturePlanner.Kind kind(Fitting.Fit fit) {
         return fit.mixture() instanceof MixturePlanner.Choice choice
                 ? choice.chosen().kind()
                 : MixturePlanner.Kind.LAYERS;
@@ -180,7 +180,7 @@ public final class Moving {
         return nodes;
     }
 
-    private static double score(PlacementPlan plan) {
+    static double score(PlacementPlan plan) {
         return plan.sequences() == PlacementPlanner.MANY
                 ? plan.slowestNanos()
                 : Math.max((double) plan.sequences() * plan.slowestNanos(), plan.tokenNanos());

@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -9,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * compares the tokens of each.
  */
 final class PrefixIndex {
+    /** Templates rewrite a prompt's last tokens in the next turn, which is no miss worth telling. */
+    private static final int NOTABLE_MISS = 256;
+
     private final Set<Sequence> holders = new LinkedHashSet<>();
 
     /** A sequence, and how many of its first positions can be had from it. */
@@ -51,6 +55,16 @@ final class PrefixIndex {
                 .mapToInt(holder -> Math.min(holder.commonPrefix(wanted), wanted.size() - 1))
                 .max()
                 .orElse(0);
+    }
+
+    Scheduler.@Nullable Divergence divergence(Sequence wanted) {
+        return holders.stream()
+                .filter(holder -> holder.scope.equals(wanted.scope))
+                .map(holder -> new Scheduler.Divergence(holder.commonPrefix(wanted), holder.request.promptSize()))
+                .max(Comparator.comparingInt(Scheduler.Divergence::position)
+                        .thenComparingInt(Scheduler.Divergence::earlierTokens))
+                .filter(best -> Math.min(best.earlierTokens(), wanted.size()) - best.position() > NOTABLE_MISS)
+                .orElse(null);
     }
 
     private static int reusable(Sequence holder, Sequence wanted) {

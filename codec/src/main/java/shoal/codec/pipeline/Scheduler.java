@@ -8,10 +8,12 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongToIntFunction;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
@@ -191,6 +193,34 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      */
     public record Settings(int canaryToken, int maxActive, int maxQueued, int maxKept, Duration stall) {}
 
+    /** A chunk that had its micro-batch to itself, and its time in each stage. */
+    public record Chunk(int tokens, List<Integer> busyMicros) {}
+
+    /**
+     * How far the stages are with a prompt.
+     *
+     * @param lastChunk null until these stages have computed one
+     * @param sparePositions that the stages have room for beside this sequence, if they drop the prefix cache
+     * @param snapshots that the stages hold
+     * @param landmarks where later prompts are likely to need snapshots
+     */
+    public record Prompt(
+            Request request,
+            int computed,
+            int dispatched,
+            @Nullable Chunk lastChunk,
+            long sparePositions,
+            boolean hasStates,
+            List<Integer> snapshots,
+            List<Integer> landmarks) {
+        public boolean isAtRest() {
+            return computed == dispatched;
+        }
+    }
+
+    /** A prompt leaves an earlier one, of so many tokens, at this position. */
+    public record Divergence(int position, int earlierTokens) {}
+
     /** An event. */
     public sealed interface Input {
         record Submit(Request request) implements Input {}
@@ -274,6 +304,15 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 this(epoch, session, tokens, "");
             }
         }
+
+        /** The stages have been given the pages of these positions of a paused prompt. */
+        record ReadElsewhere(long session, int from, int to) implements Input {}
+
+        /** The prefix cache must leave room for so many positions. */
+        record MakeRoom(int positions) implements Input {}
+
+        /** A sequence leaves without a word, to be submitted again {@link #asItStands}. */
+        record Withdraw(long session) implements Input {}
 
         record Tick() implements Input {}
     }
@@ -415,6 +454,68 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     public Scheduler reportingCacheHits() {
         reportsCacheHits = true;
         return this;
+    }
+
+    /** @param bounds gives the position up to which a session's prompt may be read now */
+    public void pausingPrompts(LongToIntFunction bounds) {
+        batching.pauseAt(bounds);
+    }
+
+    /** @param mayPay whether each pass has a large cost of its own, so that longer chunks are worth a trial */
+    public void growingChunks(BooleanSupplier mayPay) {
+        batching.growIf(mayPay);
+    }
+
+    /** The session of the only generation; 0 if there are none or several. */
+    public long loneSession() {
+        return sequences.size() == 1 ? sequences.keySet().iterator().next() : 0;
+    }
+
+    /** Null unless the stages are reading this session's prompt. */
+    public @Nullable Prompt prompt(long session) {
+        return state == State.RUNNING
+                        && sequences.get(session) instanceof Sequence it
+                        && it.active
+                        && !it.putBack
+                        && it.isRefilled()
+                        && !it.hasAnswered()
+                ? new Prompt(
+                        it.request,
+                        it.computed,
+                        it.dispatched,
+                        it.lastChunk,
+                        room() - it.size(),
+                        admitted.pool.hasStates(),
+                        it.snapshots.upTo(it.computed),
+                        it.snapshots.landmarks())
+                : null;
+    }
+
+    /** A request that goes on where this session is; null if it is over. */
+    public @Nullable Request asItStands(long session) {
+        if (!(sequences.get(session) instanceof Sequence sequence)) {
+            return null;
+        }
+        Request asked = sequence.request;
+        return new Request(
+                session,
+                sequence.tokens(0, sequence.size()),
+                asked.promptSize(),
+                sequence.samplingState,
+                asked.maxTokens(),
+                asked.endTokens(),
+                asked.sampling(),
+                asked.maxRecoveries() - sequence.recoveries,
+                asked.user(),
+                false,
+                asked.drafts(),
+                asked.pictures());
+    }
+
+    /** Where a user's prompt leaves the most similar one in the prefix cache; null if it continues that, or there is none. */
+    public @Nullable Divergence divergence(String user, List<Integer> prompt) {
+        return admitted.divergence(sequenceOf(
+                new Request(1, prompt, prompt.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, user)));
     }
 
     /** Returns the number of running and queued generations. */
@@ -561,6 +662,17 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                         restored.session(),
                         state != State.DOWN && restored.epoch().equals(epoch) ? restored.tokens() : List.of(),
                         scopes.apply(restored.user()));
+            case Input.ReadElsewhere(long session, int from, int to) -> {
+                if (prompt(session) instanceof Prompt paused && paused.isAtRest() && paused.computed() == from) {
+                    admitted.skip(Objects.requireNonNull(sequences.get(session)), to);
+                }
+            }
+            case Input.MakeRoom(int positions) -> admitted.makeRoom(PagePool.pagesOf(positions));
+            case Input.Withdraw(long session) -> {
+                if (sequences.get(session) instanceof Sequence sequence) {
+                    end(sequence);
+                }
+            }
             case Input.Tick() -> tick(nowNanos);
         }
         switch (state) {

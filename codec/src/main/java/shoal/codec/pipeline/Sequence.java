@@ -104,6 +104,8 @@ final class Sequence {
 
     int recoveries;
 
+    Scheduler.@Nullable Chunk lastChunk;
+
     /** Whether its prompt has {@link Precedence}. */
     boolean precedes;
 
@@ -321,6 +323,7 @@ final class Sequence {
 
     /** Resets the sequence after the stages have dropped it. */
     void forget() {
+        lastChunk = null;
         ahead.drop();
         snapshots.hold(List.of());
         catchesUp = false;

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Chooses the lengths at which one sequence keeps snapshots of the state that cannot be truncated (ADR 37), and
@@ -118,6 +119,11 @@ public final class SnapshotPlan {
     /** The snapshots up to a length, ascending. */
     public List<Integer> upTo(int length) {
         return List.copyOf(held.headSet(length, true));
+    }
+
+    /** The lengths that {@link #aim} has found, the most useful first. */
+    List<Integer> landmarks() {
+        return Stream.concat(Stream.of(promptEnd), landmarks.stream()).toList();
     }
 
     boolean has(int length) {

@@ -153,6 +153,11 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         return layers.isModelKnown() ? layers.holdings().context() : 0;
     }
 
+    /** Whether only the memory of the stages limits their context, so that another placement can lengthen it. */
+    public boolean isBoundByMemory() {
+        return room.isBoundByMemory();
+    }
+
     /** False once nothing has changed and nothing was asked for a while. */
     public boolean looksForBetter() {
         return rebalancing.deadlineNanos() != NEVER;

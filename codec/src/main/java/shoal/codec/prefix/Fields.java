@@ -8,6 +8,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Pieces;
@@ -65,5 +67,25 @@ final class Fields {
         } catch (IllegalArgumentException refused) {
             throw new MalformedException(what + ": " + refused.getMessage(), refused);
         }
+    }
+
+    static ByteWriter putPlace(ByteWriter out, PrefixMessage.Place place) {
+        return out.putLong(place.pipeline()).putVarint(place.stage()).putLong(place.session());
+    }
+
+    static PrefixMessage.Place readPlace(ByteCursor in) {
+        return new PrefixMessage.Place(in.readLong("pipeline"), readNumber(in, "stage"), in.readLong("session"));
+    }
+
+    static void putAddresses(ByteWriter out, List<Endpoint> addresses) {
+        putList(out, addresses, address -> out.putText(address.host()).putVarint(address.port()));
+    }
+
+    static List<Endpoint> readAddresses(ByteCursor in) {
+        return readList(
+                in,
+                "addresses",
+                Contact.MAX_ENDPOINTS,
+                () -> new Endpoint(readText(in, "host"), readNumber(in, "port")));
     }
 }

@@ -47,6 +47,10 @@ public record PageHashes(List<Hash256> hashes) {
         return new PageHashes(hashes.subList(0, positions / PAGE_POSITIONS));
     }
 
+    public PageHashes from(int position) {
+        return new PageHashes(hashes.subList(position / PAGE_POSITIONS, hashes.size()));
+    }
+
     /** How many first positions the two have in common. */
     public int common(PageHashes other) {
         int pages = 0;

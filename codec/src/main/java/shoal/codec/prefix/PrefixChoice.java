@@ -60,8 +60,9 @@ public final class PrefixChoice {
         return shares;
     }
 
-    /** Each file holds a prompt from its start. Waiting for a quarter more bounds all that a growing chat writes to five times its size. */
+    /** A further file holds only the new pages. Waiting for a thirtieth more bounds the files of a long conversation to about a hundred. */
     public static boolean isWorthKeeping(int positions, int keptAlready, int leastTokens) {
-        return positions - keptAlready >= Math.max(leastTokens, keptAlready / 4);
+        return positions - keptAlready
+                >= (keptAlready < leastTokens ? leastTokens : Math.max(leastTokens / 8, keptAlready / 32));
     }
 }

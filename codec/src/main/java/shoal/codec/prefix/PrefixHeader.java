@@ -80,6 +80,24 @@ public record PrefixHeader(
         return parts.stream().anyMatch(part -> part.snapshotBytes() > 0);
     }
 
+    /**
+     * The header of a file that continues others from this position on. It need not name the position, since each page's hash covers all
+     * pages before it. Its snapshots count from its own start.
+     */
+    public PrefixHeader from(int position) {
+        return new PrefixHeader(
+                kind,
+                layers,
+                pages.from(position),
+                snapshots.stream()
+                        .filter(length -> length > position)
+                        .map(length -> length - position)
+                        .toList(),
+                parts,
+                List.of(),
+                salt);
+    }
+
     /** What the file has of a prompt; null if that is of no use. */
     public @Nullable Coverage coverage(PageHashes prompt) {
         int common = pages.common(prompt);

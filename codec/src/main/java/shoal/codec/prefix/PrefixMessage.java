@@ -5,7 +5,6 @@ import java.util.List;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
-import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -72,6 +71,17 @@ public sealed interface PrefixMessage {
     /** The lender deletes a loan. It is answered by {@link Done}. */
     record Return(Hash256 piecesRoot) implements PrefixMessage {}
 
+    /** Asks a mirror from where on it lacks these layers' pages. It is answered by {@link Held}. */
+    record Lacks(Subject subject, LayerRange layers) implements PrefixMessage {}
+
+    record Held(int positions) implements PrefixMessage {}
+
+    /** Asks for a file with what the node has from a position on. It is answered by {@link Lent}, or by {@link Done} if that is nothing. */
+    record LendRest(Subject subject, LayerRange layers, int from) implements PrefixMessage {}
+
+    /** The node fetches the loan, and keeps it on its disk. It is answered by {@link Done}. */
+    record Mirror(Subject subject, LayerRange layers, Loan loan) implements PrefixMessage {}
+
     default Frame.Prefix toFrame() {
         var out = new ByteWriter();
         switch (this) {
@@ -87,10 +97,17 @@ public sealed interface PrefixMessage {
             case Lent lent -> put(out.putByte(3), lent.loan());
             case Restore restore ->
                 Fields.putList(
-                        put(put(out.putByte(4), restore.subject()), restore.place()),
+                        Fields.putPlace(put(out.putByte(4), restore.subject()), restore.place()),
                         restore.loans(),
                         loan -> put(out, loan));
-            case Keep keep -> put(put(out.putByte(5), keep.subject()), keep.place());
+            case Keep keep -> Fields.putPlace(put(out.putByte(5), keep.subject()), keep.place());
+            case Lacks lacks -> Fields.putLayers(put(out.putByte(10), lacks.subject()), lacks.layers());
+            case Held held -> out.putByte(11).putVarint(held.positions());
+            case LendRest rest ->
+                Fields.putLayers(put(out.putByte(12), rest.subject()), rest.layers())
+                        .putVarint(rest.from());
+            case Mirror mirror ->
+                put(Fields.putLayers(put(out.putByte(13), mirror.subject()), mirror.layers()), mirror.loan());
             case Done _ -> out.putByte(6);
             case Purge purge -> out.putByte(8).putHash(purge.model());
             case Return back -> out.putByte(7).putHash(back.piecesRoot());
@@ -104,7 +121,7 @@ public sealed interface PrefixMessage {
             throw new MalformedException(frame.type() + " is no message about prefixes");
         }
         return Fields.readWhole(message, "a message about prefixes", in -> switch ((int)
-                in.readVarint("message", 0, 9)) {
+                in.readVarint("message", 0, 13)) {
             case 0 -> new Find(subject(in));
             case 1 ->
                 new Found(
@@ -119,11 +136,16 @@ public sealed interface PrefixMessage {
                                         Fields.readNumbers(in, "snapshots", PrefixHeader.MAX_SNAPSHOTS))));
             case 2 -> new Lend(subject(in), Fields.readLayers(in));
             case 3 -> new Lent(loan(in));
-            case 4 -> new Restore(subject(in), place(in), Fields.readList(in, "loans", MAX_LOANS, () -> loan(in)));
-            case 5 -> new Keep(subject(in), place(in));
+            case 4 ->
+                new Restore(subject(in), Fields.readPlace(in), Fields.readList(in, "loans", MAX_LOANS, () -> loan(in)));
+            case 5 -> new Keep(subject(in), Fields.readPlace(in));
             case 6 -> new Done();
             case 7 -> new Return(in.readHash("pieces root"));
             case 9 -> new FindMade(subject(in));
+            case 10 -> new Lacks(subject(in), Fields.readLayers(in));
+            case 11 -> new Held(Fields.readNumber(in, "positions"));
+            case 12 -> new LendRest(subject(in), Fields.readLayers(in), Fields.readNumber(in, "from"));
+            case 13 -> new Mirror(subject(in), Fields.readLayers(in), loan(in));
             default -> new Purge(in.readHash("model"));
         });
     }
@@ -137,18 +159,9 @@ public sealed interface PrefixMessage {
         return new Subject(in.readHash("model"), Fields.readText(in, "order"), PageHashes.read(in));
     }
 
-    private static ByteWriter put(ByteWriter out, Place place) {
-        return out.putLong(place.pipeline()).putVarint(place.stage()).putLong(place.session());
-    }
-
-    private static Place place(ByteCursor in) {
-        return new Place(in.readLong("pipeline"), Fields.readNumber(in, "stage"), in.readLong("session"));
-    }
-
     private static void put(ByteWriter out, Loan loan) {
         out.putHash(loan.lender().hash()).putHash(loan.piecesRoot()).putVarint(loan.size());
-        Fields.putList(
-                out, loan.addresses(), address -> out.putText(address.host()).putVarint(address.port()));
+        Fields.putAddresses(out, loan.addresses());
     }
 
     private static Loan loan(ByteCursor in) {
@@ -156,10 +169,6 @@ public sealed interface PrefixMessage {
                 new NodeId(in.readHash("lender")),
                 in.readHash("pieces root"),
                 Fields.readSize(in, "size"),
-                Fields.readList(
-                        in,
-                        "addresses",
-                        Contact.MAX_ENDPOINTS,
-                        () -> new Endpoint(Fields.readText(in, "host"), Fields.readNumber(in, "port"))));
+                Fields.readAddresses(in));
     }
 }

@@ -51,6 +51,9 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     /** So long after its last request, a leader watches the nodes that compute no more closely than the others. */
     private static final long REST_NANOS = Duration.ofSeconds(5).toNanos();
 
+    /** Placements keep room for a long conversation for so long after its last turn. */
+    private static final long RECENT_NANOS = Duration.ofMinutes(30).toNanos();
+
     /** @param prompt a short text's tokens */
     public record WarmUp(List<Integer> prompt, long modelBytes, Duration most) {
         public static final int ANSWER_TOKENS = 128;
@@ -104,6 +107,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private long takesOverUntilNanos = Long.MIN_VALUE;
     private long advancedNanos = Long.MIN_VALUE;
     private int outgrown;
+    private int recentContext;
+    private long recentUntilNanos = Long.MIN_VALUE;
     private long busyNanos;
     private long nowNanos;
 
@@ -182,9 +187,33 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         return ready() == null || engine == null ? upkeep.awaited() : engine.awaited();
     }
 
-    /** The positions that a placement should hold for the answers that run or wait. */
+    /** The positions that a placement should hold for the answers that run or wait, and for the next turns of recent ones. */
     public int neededContext() {
-        return engine == null ? 0 : engine.neededContext();
+        return engine == null
+                ? 0
+                : Math.max(
+                        engine.neededContext(),
+                        nowNanos < recentUntilNanos ? Math.min(recentContext, world.longestContext()) : 0);
+    }
+
+    /** The longest request that is answered, if need be after the layers are placed anew. */
+    public int contextLength() {
+        return engine == null
+                ? Integer.MAX_VALUE
+                : Math.max(
+                        engine.contextLength(),
+                        world.longestContext() > engine.contextLength() && upkeep.isBoundByMemory()
+                                ? world.longestContext()
+                                : 0);
+    }
+
+    private void remember(int context) {
+        if (nowNanos >= recentUntilNanos || context >= recentContext) {
+            recentContext = context;
+        }
+        if (2L * context >= recentContext) {
+            recentUntilNanos = nowNanos + RECENT_NANOS;
+        }
     }
 
     /** Why no request can go on until a node joins; empty if that is not so. */
@@ -248,14 +277,17 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             case EngineInput.Tick() -> tick();
             case EngineInput.Addressed addressed -> {
                 if (addressed instanceof EngineInput.Heard(NodeId sender, Frame.Computing word)
+                        && (engine == null || word.pipeline() == engine.number() || !engine.owns(word.pipeline()))
                         && pipelines.get(word.epoch()) instanceof Pipeline pipeline
                         && pipeline.runsOn(sender)) {
                     placement.feed(new UpkeepInput.Computing(word.epoch()));
                 }
-                if (engine != null && addressed.engine() == engine.number()) {
+                if (engine != null && engine.owns(addressed.engine())) {
                     tellEngine(addressed);
                     // A stage that has a newer coordinator ends the engine.
-                    if (engine != null && addressed instanceof EngineInput.Joined joined) {
+                    if (engine != null
+                            && addressed instanceof EngineInput.Joined joined
+                            && joined.engine() == engine.number()) {
                         placement.feed(new UpkeepInput.Offered(joined.epoch(), engine.contextLength()));
                     }
                 } else if (trial != null && addressed.engine() == trial.number()) {
@@ -269,6 +301,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             case EngineInput.Submit request -> {
                 endWarmUp();
                 tellEngine(request);
+                remember(request.request().prompt().size());
                 placement.feed(new UpkeepInput.Asked());
             }
             case EngineInput.FollowerCame(NodeId follower)
@@ -286,7 +319,9 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         }
         int before = outgrown;
         outgrown = engine == null ? 0 : engine.outgrown();
-        if (outgrown > before) {
+        if (engine != null && outgrown > before) {
+            remember(2 * engine.neededContext()); // A conversation grows, and each move costs time.
+
             placement.feed(new UpkeepInput.Outgrown());
         }
         if (upkeep.advancedNanos() != advancedNanos) {
@@ -477,6 +512,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 leaving.remove(node);
                 usable.remove(node);
                 placement.feed(news);
+                tellEngine(new EngineInput.Went(node));
                 elect(new Succession.Input.Lost(node));
             }
             default -> placement.feed(news);

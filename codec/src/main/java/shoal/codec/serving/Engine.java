@@ -19,6 +19,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Drafting;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
@@ -58,6 +59,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     /** How long stages may take to accept their tasks, counted from the last word of one that its node is at work. */
     private static final Duration JOINING = Duration.ofSeconds(30);
 
+    /** A prompt goes to the disks at this interval, so that the loss of its stage and coordinator costs only the rest. */
+    private static final long KEEP_NANOS = Duration.ofSeconds(20).toNanos();
+
+    /** After a move, fewer tokens are replayed rather than restored from the disks. */
+    private static final int LEAST_RESTORED = 1024;
+
     private final long number;
     private final EngineSettings settings;
     private final Surroundings world;
@@ -67,6 +74,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private final Nested<Scheduler.Input, Scheduler.Effect> scheduling;
     private final @Nullable Nested<EmbeddingQueue.Input, EmbeddingQueue.Effect> embedding;
     private final PrefixRestores prefixes;
+    private final SharedPrefill sharing;
     private final Replication replication;
     private final AuditTrail.Course audited = new Audited();
     private final List<EngineEffect> effects = new ArrayList<>();
@@ -79,6 +87,10 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private Provenance memory = Provenance.NONE;
     private Pace pace = new Pace();
     private boolean tried;
+
+    /** Whether inexact helpers may have computed some of what the stages hold. */
+    private boolean wasHelped;
+
     private boolean stands;
     private boolean pagesExperts;
     private boolean closed;
@@ -110,11 +122,13 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 .knowingUsers(Users::who, Users::scope)
                 .reportingCacheHits();
         scheduler.withPaging(() -> pagesExperts);
+        scheduler.growingChunks(() -> pagesExperts || world.usesDevices(stages.pipeline()));
 
         scheduling = new Nested<>(scheduler, clock, this::carryOut);
         EmbeddingQueue.Settings embeds = settings.embedding();
         embedding = embeds == null ? null : new Nested<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
         prefixes = new PrefixRestores(number, stages, scheduler, world, effects::add, this::enqueue);
+        sharing = new SharedPrefill(number, stages, scheduler, world, scheduling::feed, effects::add);
         replication = new Replication(
                 journal,
                 clock,
@@ -128,6 +142,43 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     public long number() {
         return number;
+    }
+
+    /** Whether this number names one of its pipelines. */
+    boolean owns(long pipeline) {
+        return pipeline == number || pipeline == sharing.number();
+    }
+
+    /** The prompts that are being read, the oldest first. */
+    public List<PromptProgress> prompts() {
+        var all = new ArrayList<PromptProgress>();
+        for (RequestState row : requests.values()) {
+            if (scheduler.prompt(row.session) instanceof Scheduler.Prompt prompt) {
+                Set<NodeId> readers = sharing.readersOf(row.session).nodes();
+                int tokens = prompt.request().tokens().size();
+                all.add(new PromptProgress(
+                        row.id(),
+                        row.request.user(),
+                        prompt.computed(),
+                        tokens,
+                        readers.stream().map(world::nameOf).sorted().toList(),
+                        row.pace.secondsUntil(tokens),
+                        hindrance(row, readers)));
+            }
+        }
+        return all;
+    }
+
+    private String hindrance(RequestState row, Set<NodeId> readers) {
+        return readers.stream()
+                .filter(world::isInUse)
+                .sorted()
+                .findFirst()
+                .map(node -> "another program on " + world.nameOf(node))
+                .orElse(
+                        pagesExperts
+                                ? "the disk, since not all experts fit in memory"
+                                : sharing.isSlowedByLink(row.session) ? "the link between the machines" : "");
     }
 
     /** The pipeline that requests take; null until stages have taken their tasks. */
@@ -145,7 +196,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     public boolean hasRunOn(NodeId node) {
-        return stages.haveRunOn(node);
+        return stages.haveRunOn(node) || sharing.hasRunOn(node);
     }
 
     /** The longest sequence that every stage takes. */
@@ -200,6 +251,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             return effects;
         }
         switch (input) {
+            case EngineInput.Addressed ofSections
+            when ofSections.engine() == sharing.number() -> sharing.hear(ofSections, now);
+            case EngineInput.PagesCopied _ -> {} // Only sections copy pages.
             case EngineInput.Heard(NodeId sender, FromStage frame) -> hear(sender, frame);
             case EngineInput.Submit(Request request) -> submit(request);
             case EngineInput.ImagesEncoded(long id, ImageRows rows) ->
@@ -215,10 +269,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             case EngineInput.Advanced() -> advanced();
             case EngineInput.Unreachable(long _, Epoch epoch, String why) -> trouble(epoch, why);
             case EngineInput.Disconnected(NodeId peer, String why) -> {
+                sharing.lost(peer, now);
                 if (stages.runOn(peer)) {
                     trouble(stages.pipeline().epoch(), why);
                 }
             }
+            case EngineInput.Went(NodeId node) -> sharing.lost(node, now);
             case EngineInput.Unsent(long _, Frame frame, String message) -> unsent(frame, message);
             case EngineInput.Spares(var spares) -> {
                 if (!settings.auditing().all()
@@ -227,7 +283,13 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 }
             }
             case EngineInput.Drafted(long _, Scheduler.Input.Proposed guesses) -> scheduling.feed(guesses);
-            case EngineInput.Restored result -> prefixes.restored(result, scheduling::feed);
+            case EngineInput.Restored result -> {
+                if (result.foreign()) {
+                    memory = memory.inexact();
+                    replication.placed(stages.pipeline(), memory);
+                }
+                prefixes.restored(result, scheduling::feed);
+            }
             case EngineInput.HelpersChanged() -> reviewMemory();
             case EngineInput.DropCache() -> scheduling.feed(new Scheduler.Input.DropKept());
             case EngineInput.PurgePrefixes() -> purgePrefixes();
@@ -243,7 +305,34 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             case EngineInput.Tick() -> tick();
         }
         prefixes.advance(now);
+        if (!closed) {
+            sharing.advance(this::mayShare, now);
+            followPrompts();
+        }
         return effects;
+    }
+
+    /** Like a kept prefix, shared reading gives the stages pages that they have not computed. */
+    private boolean mayShare(long session) {
+        return stands
+                && !pagesExperts
+                && bySession.get(session) instanceof RequestState row
+                && row.has(RequestFeature.DISK_PREFIXES);
+    }
+
+    private void followPrompts() {
+        for (RequestState row : bySession.values()) {
+            if (scheduler.prompt(row.session) instanceof Scheduler.Prompt prompt) {
+                row.pace.reached(prompt.computed(), sharing.readersOf(row.session), nowNanos);
+                if (row.keepsPrefix
+                        && prompt.computed() - row.onDisk >= PrefixRestores.LEAST_GAIN
+                        && nowNanos - row.keptNanos >= KEEP_NANOS) {
+                    keep(
+                            row,
+                            Math.min(prompt.computed() + 1, row.request.prompt().size()));
+                }
+            }
+        }
     }
 
     @Override
@@ -258,7 +347,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
         return Math.min(
                 Math.min(scheduling.deadlineNanos(), embedding == null ? Long.MAX_VALUE : embedding.deadlineNanos()),
-                Math.min(joinsUntilNanos, Math.min(prefixes.deadlineNanos(), replication.deadlineNanos())));
+                Math.min(
+                        Math.min(joinsUntilNanos, sharing.deadlineNanos()),
+                        Math.min(prefixes.deadlineNanos(), replication.deadlineNanos())));
     }
 
     private void tick() {
@@ -387,9 +478,14 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private void enqueue(Scheduler.Request sequence) {
         RequestState row = Objects.requireNonNull(bySession.get(sequence.session()));
-        row.status = Status.QUEUED;
+        row.status = row.status == Status.RUNNING ? Status.RUNNING : Status.QUEUED;
+        row.onDisk = row.has(RequestFeature.DISK_PREFIXES) ? scheduler.cachedFor(sequence) : 0;
+        row.keptNanos = nowNanos;
+        sharing.expect(sequence);
         boolean transcribed = !row.has(RequestFeature.KV_REPLICAS);
-        if (row.recoveries > 0) {
+        if (row.recoveries > 0
+                || row.wasMoved
+                || sequence.promptSize() + sequence.maxTokens() <= world.longestContext()) {
             scheduling.feed(new Scheduler.Input.TakeOver(sequence, transcribed));
         } else {
             scheduling.feed(
@@ -409,16 +505,27 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     /** The stages have computed the request as far as its next token, or its end. */
     private void computed(RequestState row) {
         row.provenance = row.provenance.then(memory);
-        if (row.keepsPrefix && memory.exact()) {
-            effects.add(new EngineEffect.KeepPrefix(new EngineEffect.Prefix(
-                    number,
-                    stages.pipeline(),
-                    stages.order(),
-                    row.request.prompt(),
-                    row.session,
-                    Users.scope(row.request.user()))));
+        if (row.keepsPrefix) {
+            keep(row, row.request.prompt().size());
         }
         row.keepsPrefix = false;
+    }
+
+    /** Nothing checks what inexact helpers compute, so that stays in memory. */
+    private void keep(RequestState row, int tokens) {
+        if (!wasHelped) {
+            row.onDisk = tokens;
+            row.keptNanos = nowNanos;
+            effects.add(new EngineEffect.KeepPrefix(
+                    new EngineEffect.Prefix(
+                            number,
+                            stages.pipeline(),
+                            memory.exact() ? stages.order() : Provenance.ANY_INEXACT,
+                            row.request.prompt().subList(0, tokens),
+                            row.session,
+                            Users.scope(row.request.user())),
+                    stages.mirrors()));
+        }
     }
 
     private void sampled(RequestState row, ChosenToken token) {
@@ -550,6 +657,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void suspend(String why) {
+        sharing.close();
         joinsUntilNanos = Long.MAX_VALUE;
         failovers += stands ? 1 : 0;
         stands = false;
@@ -597,7 +705,33 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         var fresh = Provenance.of(stages.order());
         memory = bySession.values().stream().anyMatch(row -> row.status == Status.RUNNING) ? memory.then(fresh) : fresh;
         reviewMemory();
+        List<Scheduler.Request> withdrawn = withdrawForDisks(ready);
         scheduling.feed(ready);
+        for (Scheduler.Request sequence : withdrawn) {
+            if (!prefixes.hold(sequence, nowNanos)) {
+                enqueue(sequence);
+            }
+        }
+    }
+
+    /** Takes the sequences out of the scheduler that new stages get sooner from the disks than from KV backups and a replay. */
+    private List<Scheduler.Request> withdrawForDisks(Scheduler.Input.Ready ready) {
+        var withdrawn = new ArrayList<Scheduler.Request>();
+        // Where some stages keep their caches, a replay is cheap and certain.
+        int least = Math.max(
+                settings.prefixMinTokens(),
+                ready.fresh().size() == ready.stages() ? LEAST_RESTORED : 4 * LEAST_RESTORED);
+        for (RequestState row : List.copyOf(requests.values())) {
+            if (row.onDisk >= least
+                    && ready.copies().values().stream()
+                            .anyMatch(copies -> copies.positions().getOrDefault(row.session, 0) < row.onDisk / 2)
+                    && scheduler.asItStands(row.session) instanceof Scheduler.Request sequence) {
+                row.wasMoved = true;
+                scheduling.feed(new Scheduler.Input.Withdraw(row.session));
+                withdrawn.add(sequence);
+            }
+        }
+        return withdrawn;
     }
 
     private void reviewMemory() {
@@ -606,7 +740,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
         if (world.mayHaveInexactHelpers(stages.pipeline().nodes())) {
             memory = memory.inexact();
-        } else if (!memory.equals(Provenance.of(stages.order())) && scheduler.size() == 0) {
+            wasHelped = true;
+        } else if ((wasHelped || !memory.equals(Provenance.of(stages.order()))) && scheduler.size() == 0) {
+            wasHelped = false;
             scheduling.feed(new Scheduler.Input.DropKept());
             memory = Provenance.of(stages.order());
         }
@@ -677,6 +813,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void purgePrefixes() {
+        sharing.close();
         requests.values().forEach(row -> row.keepsPrefix = false);
         prefixes.invalidate();
         effects.add(new EngineEffect.PurgePrefixes());
@@ -685,6 +822,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private void close(ErrorCode code, String message) {
         closed = true;
         stages.close();
+        sharing.close();
         for (RequestState row : List.copyOf(requests.values())) {
             prefixes.forget(row.session);
             fail(row, code, message);

@@ -2,9 +2,12 @@ package shoal.codec.serving;
 
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.Checkpoints;
 import shoal.codec.audit.Choosing;
+import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.pipeline.Scheduler;
@@ -56,7 +59,40 @@ public sealed interface EngineEffect extends CoordinatorEffect {
      */
     record RestorePrefix(Prefix prefix, int least, int leastLent) implements EngineEffect {}
 
-    record KeepPrefix(Prefix prefix) implements EngineEffect {}
+    /** @param mirrors for each stage the node that gets a copy of its file, or null */
+    record KeepPrefix(Prefix prefix, List<@Nullable NodeId> mirrors) implements EngineEffect {
+        public KeepPrefix(Prefix prefix) {
+            this(prefix, List.of());
+        }
+    }
+
+    /** One sequence in one stage. */
+    record StageSession(Contact node, LayerRange layers, long pipeline, int stage, long session) {
+        /** The layers that both have, or null. */
+        public @Nullable LayerRange sharedWith(StageSession other) {
+            int first = Math.max(layers.first(), other.layers.first());
+            int last = Math.min(layers.last(), other.layers.last());
+            return first <= last ? new LayerRange(first, last) : null;
+        }
+    }
+
+    /**
+     * Append the KV pages of these positions to each target, from the sources that have its layers. It is answered by {@link EngineInput.PagesCopied}.
+     *
+     * @param snapshots that the targets hold afterwards. The state at the end is copied if it is among them
+     */
+    record CopyPages(
+            long engine,
+            List<StageSession> sources,
+            List<StageSession> targets,
+            int from,
+            int to,
+            List<Integer> snapshots)
+            implements EngineEffect {
+        public boolean goesToSections() {
+            return targets.getFirst().pipeline() == engine;
+        }
+    }
 
     record PurgePrefixes() implements EngineEffect {}
 

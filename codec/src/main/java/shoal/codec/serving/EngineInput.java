@@ -1,6 +1,7 @@
 package shoal.codec.serving;
 
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
@@ -38,6 +39,9 @@ public sealed interface EngineInput extends CoordinatorInput {
 
     /** The connection to a peer is gone. */
     record Disconnected(NodeId peer, String why) implements EngineInput {}
+
+    /** A node has died or is cut off. If it was a stage, a {@link Suspend} has come. */
+    record Went(NodeId node) implements EngineInput {}
 
     /** Names each stage's spare, or null for none. The stages replicate their KV caches there. */
     record Spares(List<@Nullable Contact> spares) implements EngineInput {}
@@ -103,6 +107,25 @@ public sealed interface EngineInput extends CoordinatorInput {
      * The answer to {@link EngineEffect.RestorePrefix}.
      *
      * @param positions 0 if nothing was done; negative after a failure, when some stages may have the session
+     * @param foreign whether other kernels have computed it
      */
-    record Restored(long engine, long session, int positions) implements Addressed {}
+    record Restored(long engine, long session, int positions, boolean foreign) implements Addressed {
+        public Restored(long engine, long session, int positions) {
+            this(engine, session, positions, false);
+        }
+    }
+
+    /**
+     * The answer to {@link EngineEffect.CopyPages}.
+     *
+     * @param bytesPerSecond at which each section's pages have crossed a link
+     * @param failure empty if all targets have the pages
+     */
+    record PagesCopied(EngineEffect.CopyPages wish, Map<NodeId, Double> bytesPerSecond, String failure)
+            implements Addressed {
+        @Override
+        public long engine() {
+            return wish.engine();
+        }
+    }
 }

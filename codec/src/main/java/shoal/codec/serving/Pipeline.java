@@ -70,6 +70,15 @@ public record Pipeline(Epoch epoch, List<Hop> hops) {
         return hops.get(stage).node().id();
     }
 
+    Hop hopOf(int layer) {
+        for (Hop hop : hops) {
+            if (hop.shard().layers().contains(layer)) {
+                return hop;
+            }
+        }
+        throw new IllegalArgumentException("no stage has layer " + layer);
+    }
+
     public boolean runsOn(NodeId node) {
         return hops.stream().anyMatch(hop -> hop.node().id().equals(node));
     }

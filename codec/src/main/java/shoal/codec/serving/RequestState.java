@@ -44,6 +44,16 @@ final class RequestState {
     /** Whether the nodes' disks are still to get its prompt. */
     boolean keepsPrefix;
 
+    /** How many of its first tokens the disks have, as far as is known. */
+    int onDisk;
+
+    long keptNanos;
+
+    /** Whether other stages had accepted it. */
+    boolean wasMoved;
+
+    final PromptPace pace = new PromptPace();
+
     @Nullable String journalId;
 
     @Nullable ImageRows images;

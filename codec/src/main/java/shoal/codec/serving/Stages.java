@@ -52,6 +52,7 @@ final class Stages {
     private @Nullable StageRoute route;
 
     private String order = "";
+    private boolean areSections;
     private int pages;
     private int contextLength = Integer.MAX_VALUE;
 
@@ -61,6 +62,26 @@ final class Stages {
         this.world = world;
         this.term = term;
         this.out = out;
+    }
+
+    /** A second hold on the nodes, whose stages are sections of the layers that they have loaded. */
+    Stages sections(long otherNumber) {
+        var other = new Stages(otherNumber, settings, world, term, out);
+        other.areSections = true;
+        return other;
+    }
+
+    /** For each stage the node that should hold a copy of its kept prefixes: its spare, or else another stage. Null for none. */
+    List<@Nullable NodeId> mirrors() {
+        var mirrors = new ArrayList<@Nullable NodeId>();
+        int count = pipeline().hops().size();
+        for (int stage = 0; stage < count; stage++) {
+            NodeId other = stage < spares.size() && spares.get(stage) instanceof Contact spare
+                    ? spare.id()
+                    : pipeline().node((stage + 1) % count);
+            mirrors.add(world.trusts(other) && !other.equals(pipeline().node(stage)) ? other : null);
+        }
+        return mirrors;
     }
 
     /** Whether stages have ever taken their tasks. */
@@ -172,6 +193,10 @@ final class Stages {
                 contextLength);
     }
 
+    boolean haveSpares() {
+        return spares.stream().anyMatch(Objects::nonNull);
+    }
+
     void replicateTo(List<@Nullable Contact> now) {
         if (!now.equals(spares)) {
             spares = now;
@@ -234,7 +259,8 @@ final class Stages {
                 settings.contextLength(),
                 close,
                 new Command.Term(settings.root(), term.getAsInt()),
-                new Command.Senders(stage == 0 ? null : through.node(stage - 1), replicators.get(shard.layers())));
+                new Command.Senders(stage == 0 ? null : through.node(stage - 1), replicators.get(shard.layers())),
+                areSections);
     }
 
     /** A frame that fails this is dropped without a word, since its sender may have been a stage a moment ago. */

@@ -40,4 +40,29 @@ public interface Surroundings {
 
     /** What tokens stand for, for a receipt. */
     String text(List<Integer> tokens);
+
+    /** The trusted nodes that could read a prompt now. */
+    default LayerHolders holders(Pipeline answering) {
+        return LayerHolders.NONE;
+    }
+
+    /** The longest context that any placement on the present nodes holds; 0 if that is not known. */
+    default int longestContext() {
+        return 0;
+    }
+
+    /** Whether one of these nodes computes on a device, which may have to be sent weights for each chunk. */
+    default boolean usesDevices(Pipeline stages) {
+        return false;
+    }
+
+    /** Whether a node gives way to its user's other programs. */
+    default boolean isInUse(NodeId node) {
+        return false;
+    }
+
+    /** What people call a node. */
+    default String nameOf(NodeId node) {
+        return "node " + node.toShortHex();
+    }
 }

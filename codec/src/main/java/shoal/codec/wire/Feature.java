@@ -60,7 +60,9 @@ public enum Feature {
     /** The sender takes the order {@code entrance}: where members serve the page, and their certificates. */
     ENTRANCE(null),
     /** The sender takes {@link Frame.Records}, in the place of a message for each kind of record. */
-    RECORDS(null);
+    RECORDS(null),
+    /** The sender takes word of how far its jobs' prompts are read. */
+    READING(null);
 
     private final @Nullable StreamKind stream;
 

@@ -471,7 +471,7 @@ final class ServingWorld extends PlainSurroundings {
             }
             case EngineEffect.Tell(long request, RequestEvent event) -> hear(request, event);
             case EngineEffect.Draft(long _, Scheduler.Effect.Guess wish, int _, var _, var _) -> guessLater(wish);
-            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix)
+            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix, var _)
             when keepsPrefixes ->
                 files.put(
                         Map.entry(prefix.scope(), prefix.prompt()),

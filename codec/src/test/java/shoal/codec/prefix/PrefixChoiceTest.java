@@ -48,16 +48,17 @@ class PrefixChoiceTest {
     }
 
     @Test
-    void aGrowingChatWritesAtMostFiveTimesItsSize() {
-        long written = 0;
+    void aGrowingChatIsKeptNearlyWholeInFewFiles() {
+        int files = 0;
         int kept = 0;
         for (int positions = 16; positions <= 200_000; positions += 16) {
             if (PrefixChoice.isWorthKeeping(positions, kept, 1024)) {
-                written += positions;
+                files++;
                 kept = positions;
             }
+            assertTrue(positions < 1280 || kept >= 0.9 * positions, kept + " of " + positions);
         }
-        assertTrue(kept >= 160_000 && written <= 5L * kept, kept + " kept, " + written + " written");
+        assertTrue(files < 160, files + " files");
     }
 
     @Test

@@ -122,6 +122,11 @@ public final class Stage implements AutoCloseable {
         return source.isWhole();
     }
 
+    /** Its weights, from which a stage of fewer layers can be opened. */
+    public TensorSource source() {
+        return source;
+    }
+
     public ModelConfig config() {
         return config;
     }

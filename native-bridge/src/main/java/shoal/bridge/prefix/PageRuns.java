@@ -6,15 +6,20 @@ import java.util.stream.IntStream;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
+import shoal.codec.prefix.PageHashes;
 
 /** One buffer through which a sequence's pages pass, a few at a time. */
 final class PageRuns {
     /** Copying so much holds up a stage for about a millisecond. */
     static final long RUN_BYTES = 4 << 20;
 
+    private static final long MOST_RUN_BYTES = 16 * RUN_BYTES;
+    private static final long LONG_WAIT_NANOS = 100_000_000;
+
     private final CacheShape shape;
-    private final int positions;
-    private final MemorySegment buffer;
+    private final Arena arena;
+    private int positions;
+    private MemorySegment buffer;
 
     PageRuns(CacheShape shape, Arena arena) {
         this(shape, CacheShape.PAGE_POSITIONS * Math.clamp(RUN_BYTES / Math.max(1, shape.pageBytes()), 1, 1024), arena);
@@ -22,12 +27,25 @@ final class PageRuns {
 
     PageRuns(CacheShape shape, int positions, Arena arena) {
         this.shape = shape;
+        this.arena = arena;
         this.positions = positions;
         buffer = arena.allocate(KeyValuePages.sealedBytes(shape, positions), 64);
     }
 
     int positions() {
         return positions;
+    }
+
+    /** Copies a run in the stage's next turn. Between a prompt's long chunks turns are rare, so runs grow there. */
+    void inTurn(SharedStage shared, Runnable copy) {
+        long begun = System.nanoTime();
+        shared.run(copy);
+        if (System.nanoTime() - begun > LONG_WAIT_NANOS
+                && positions < PageHashes.MAX_POSITIONS
+                && 4 * positions * shape.bytesPerPosition() <= MOST_RUN_BYTES) {
+            positions *= 4;
+            buffer = arena.allocate(KeyValuePages.sealedBytes(shape, positions), 64);
+        }
     }
 
     /** Room for the run that begins at a position; it is valid until the next call. */

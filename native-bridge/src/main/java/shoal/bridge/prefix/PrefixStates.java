@@ -72,20 +72,27 @@ public final class PrefixStates {
 
     /** Writes all that the writer's header describes. Only the copies out of the sequence take the stage's time. */
     public static void save(SharedStage shared, SequenceMemory memory, PrefixWriter writer) throws IOException {
+        save(shared, memory, 0, writer);
+    }
+
+    /** The same for a file that continues others from this position on. */
+    public static void save(SharedStage shared, SequenceMemory memory, int from, PrefixWriter writer)
+            throws IOException {
         CacheShape shape = memory.shape();
         PrefixHeader header = writer.header();
         try (Arena arena = Arena.ofShared()) {
             var runs = new PageRuns(shape, arena);
-            for (int first = 0; first < header.positions(); first += runs.positions()) {
-                KeyValuePages pages = runs.at(first, header.positions());
-                shared.run(() -> memory.copyTo(pages));
+            for (int first = 0; first < header.positions(); ) {
+                KeyValuePages pages = runs.at(from + first, from + header.positions());
+                runs.inTurn(shared, () -> memory.copyTo(pages));
                 for (int part : PageRuns.pagedParts(shape)) {
                     writer.write(part, first / PAGE, pages.pages(), pages.layer(part));
                 }
+                first += pages.positions();
             }
             MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
             for (int length : header.snapshots()) {
-                shared.run(() -> memory.copySnapshotTo(length, snapshot));
+                shared.run(() -> memory.copySnapshotTo(from + length, snapshot));
                 for (int part = 0; part < shape.parts().size(); part++) {
                     if (header.parts().get(part).snapshotBytes() > 0) {
                         writer.write(

@@ -5,11 +5,16 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.base.LayerRange;
+import shoal.codec.prefix.PrefixChain;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixHeader;
 
@@ -19,7 +24,30 @@ public final class PrefixView implements AutoCloseable {
     private final List<Origin> origins = new ArrayList<>();
     private final int positions;
 
-    private record Origin(PrefixFile file, int part) {
+    /**
+     * One part in one file.
+     *
+     * @param first the position of the file's first page
+     * @param before has the pages up to there
+     */
+    private record Origin(
+            PrefixFile file, int part, int first, @Nullable Origin before) {
+        void readPages(int firstPage, int count, MemorySegment target) throws IOException {
+            int ownFirst = first / CacheShape.PAGE_POSITIONS;
+            int earlier = Math.clamp(ownFirst - firstPage, 0, count);
+            if (earlier > 0) {
+                Objects.requireNonNull(before)
+                        .readPages(firstPage, earlier, target.asSlice(0, earlier * sizes().pageBytes()));
+            }
+            if (earlier < count) {
+                file.read(
+                        part,
+                        firstPage + earlier - ownFirst,
+                        count - earlier,
+                        target.asSlice(earlier * sizes().pageBytes()));
+            }
+        }
+
         PrefixHeader.Part sizes() {
             return file.header().parts().get(part);
         }
@@ -27,20 +55,48 @@ public final class PrefixView implements AutoCloseable {
 
     /** @param shares as {@link PrefixChoice#shares} gives them for this length */
     public PrefixView(List<PrefixChoice.Share<Path>> shares, int positions) throws IOException {
+        this(
+                positions,
+                shares.stream()
+                        .map(share -> new PrefixChoice.Share<>(
+                                List.of(new PrefixChain.Link<>(share.holder(), 0)), share.layers()))
+                        .toList());
+    }
+
+    /** The same where files continue each other. */
+    public PrefixView(int positions, List<PrefixChoice.Share<List<PrefixChain.Link<Path>>>> shares) throws IOException {
         this.positions = positions;
         try {
-            for (PrefixChoice.Share<Path> share : shares) {
-                PrefixFile file = PrefixFile.open(share.holder());
-                files.add(file);
-                IntStream.range(0, file.header().parts().size())
-                        .mapToObj(part -> new Origin(file, part))
-                        .filter(origin -> share.layers().contains(origin.sizes().layer()))
-                        .forEach(origins::add);
+            for (var share : shares) {
+                List<Origin> last = List.of();
+                for (PrefixChain.Link<Path> link : share.holder()) {
+                    last = open(link, share.layers(), last);
+                }
+                origins.addAll(last);
             }
         } catch (IOException failure) {
             close();
             throw failure;
         }
+    }
+
+    private List<Origin> open(PrefixChain.Link<Path> link, LayerRange layers, List<Origin> before) throws IOException {
+        PrefixFile file = PrefixFile.open(link.file());
+        files.add(file);
+        List<PrefixHeader.Part> parts = file.header().parts();
+        int[] own = IntStream.range(0, parts.size())
+                .filter(part -> layers.contains(parts.get(part).layer()))
+                .toArray();
+        if (link.first() > 0
+                && !Arrays.stream(own)
+                        .mapToObj(parts::get)
+                        .toList()
+                        .equals(before.stream().map(Origin::sizes).toList())) {
+            throw new DamagedPrefixException(link.file(), "it has other parts than the file that it continues");
+        }
+        return IntStream.range(0, own.length)
+                .mapToObj(i -> new Origin(file, own[i], link.first(), link.first() == 0 ? null : before.get(i)))
+                .toList();
     }
 
     public List<PrefixHeader.Part> parts() {
@@ -51,7 +107,9 @@ public final class PrefixView implements AutoCloseable {
     public List<Integer> snapshots() {
         List<List<Integer>> each = origins.stream()
                 .filter(origin -> origin.sizes().snapshotBytes() > 0)
-                .map(origin -> origin.file().header().snapshots())
+                .map(origin -> origin.file().header().snapshots().stream()
+                        .map(length -> origin.first() + length)
+                        .toList())
                 .toList();
         return each.isEmpty()
                 ? List.of()
@@ -62,12 +120,12 @@ public final class PrefixView implements AutoCloseable {
     }
 
     void readPages(int part, int firstPage, int count, MemorySegment target) throws IOException {
-        origins.get(part).file().read(origins.get(part).part(), firstPage, count, target);
+        origins.get(part).readPages(firstPage, count, target);
     }
 
     private void readSnapshot(int part, int length, MemorySegment target) throws IOException {
         Origin origin = origins.get(part);
-        origin.file().read(origin.part(), origin.file().header().blockOfSnapshot(length), 1, target);
+        origin.file().read(origin.part(), origin.file().header().blockOfSnapshot(length - origin.first()), 1, target);
     }
 
     /**
@@ -84,12 +142,13 @@ public final class PrefixView implements AutoCloseable {
                         "layers " + shared.stage().range() + " remember other things than the prefix has");
             }
             var runs = new PageRuns(shape, arena);
-            for (int first = 0; first < positions; first += runs.positions()) {
+            for (int first = 0; first < positions; ) {
                 KeyValuePages pages = runs.at(first, positions);
                 for (int part : PageRuns.pagedParts(shape)) {
                     readPages(part, first / CacheShape.PAGE_POSITIONS, pages.pages(), pages.layer(part));
                 }
-                shared.run(() -> memory.copyFrom(pages));
+                runs.inTurn(shared, () -> memory.copyFrom(pages));
+                first += pages.positions();
             }
             if (shape.needsSnapshots()) {
                 MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
@@ -110,9 +169,10 @@ public final class PrefixView implements AutoCloseable {
         }
     }
 
-    /** Copies the view into a file whose header has its {@link #parts} and {@link #snapshots}. */
+    /** Copies the view, or its end, into a file whose header has its {@link #parts} and {@link #snapshots}. */
     public void copyTo(PrefixWriter writer) throws IOException {
-        int pages = positions / CacheShape.PAGE_POSITIONS;
+        int pages = writer.header().pages().hashes().size();
+        int from = positions - writer.header().positions();
         for (int part = 0; part < origins.size(); part++) {
             PrefixHeader.Part sizes = origins.get(part).sizes();
             try (Arena arena = Arena.ofConfined()) {
@@ -120,11 +180,15 @@ public final class PrefixView implements AutoCloseable {
                 MemorySegment buffer = arena.allocate(Math.max(run * sizes.pageBytes(), sizes.snapshotBytes()));
                 for (int first = 0; first < pages && sizes.pageBytes() > 0; first += run) {
                     int count = Math.min(run, pages - first);
-                    readPages(part, first, count, buffer.asSlice(0, count * sizes.pageBytes()));
+                    readPages(
+                            part,
+                            from / CacheShape.PAGE_POSITIONS + first,
+                            count,
+                            buffer.asSlice(0, count * sizes.pageBytes()));
                     writer.write(part, first, count, buffer.asSlice(0, count * sizes.pageBytes()));
                 }
                 for (int length : sizes.snapshotBytes() > 0 ? writer.header().snapshots() : List.<Integer>of()) {
-                    readSnapshot(part, length, buffer.asSlice(0, sizes.snapshotBytes()));
+                    readSnapshot(part, from + length, buffer.asSlice(0, sizes.snapshotBytes()));
                     writer.write(
                             part, writer.header().blockOfSnapshot(length), 1, buffer.asSlice(0, sizes.snapshotBytes()));
                 }

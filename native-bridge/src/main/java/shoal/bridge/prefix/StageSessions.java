@@ -1,9 +1,10 @@
 package shoal.bridge.prefix;
 
 import java.util.Optional;
+import java.util.function.Consumer;
 import shoal.bridge.kernel.SequenceMemory;
 
-/** The sequences of one stage of a pipeline. Both methods block. */
+/** The sequences of one stage of a pipeline. Its methods block. */
 public interface StageSessions {
     SharedStage shared();
 
@@ -16,4 +17,14 @@ public interface StageSessions {
 
     /** The stage owns the memory from now on, also if this fails because it has left the pipeline. */
     void adopt(long session, SequenceMemory memory);
+
+    /** Shows a session's memory to a reader, in the stage's turn. @throws IllegalStateException if the session is gone */
+    default void read(long session, Consumer<SequenceMemory> reader) {
+        throw new UnsupportedOperationException("this stage hands out no pages");
+    }
+
+    /** Lets a writer append to a session from this position on. @throws IllegalStateException if the session is elsewhere */
+    default void append(long session, int from, Consumer<SequenceMemory> writer) {
+        throw new UnsupportedOperationException("this stage takes no pages");
+    }
 }

@@ -106,7 +106,7 @@ public final class Cluster {
     private @Nullable SimHost victim;
     private long allowedPauseNanos = Long.MAX_VALUE;
 
-    private Cluster(long seed, Function<RandomGenerator, Scenario> drawing) {
+    Cluster(long seed, Function<RandomGenerator, Scenario> drawing) {
         simulation = Simulation.of(seed);
         random = simulation.random("cluster", 0);
         scenario = drawing.apply(simulation.random("scenario", 0));
@@ -194,7 +194,7 @@ public final class Cluster {
         simulation.after(Duration.ofMillis(millis), action);
     }
 
-    private void await(BooleanSupplier condition, String otherwise) {
+    void await(BooleanSupplier condition, String otherwise) {
         long begun = simulation.nowNanos();
         // Work that goes on for so long goes in circles.
         long circlesNanos = sizes.isReal() ? (long) (10e9 * sizes.loadSeconds() + 50e6 * sizes.answerMillis()) : 0;
@@ -229,7 +229,7 @@ public final class Cluster {
     }
 
     /** Null unless exactly one coordinator leads, and has a pipeline. */
-    private @Nullable SimHost leader() {
+    @Nullable SimHost leader() {
         List<SimHost> all = hosts.stream().filter(SimHost::leads).toList();
         return all.size() == 1 && all.getFirst().coordinator().state.ready() != null ? all.getFirst() : null;
     }
@@ -389,7 +389,7 @@ public final class Cluster {
         story.add(Map.entry(simulation.nowNanos(), what));
     }
 
-    private Outcome outcome(@Nullable String violation) {
+    Outcome outcome(@Nullable String violation) {
         // Lines are written only when they are read, since most stories never are.
         List<String> lines = new AbstractList<>() {
             @Override

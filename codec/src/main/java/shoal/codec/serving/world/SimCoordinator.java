@@ -31,6 +31,7 @@ import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.LayerHolders;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
@@ -293,5 +294,23 @@ final class SimCoordinator extends SimSurroundings {
     @Override
     public boolean hasDraftModel() {
         return cluster.scenario.has(Scenario.Trait.DRAFT_MODEL);
+    }
+
+    @Override
+    public LayerHolders holders(Pipeline answering) {
+        return !model.sizes.isReal()
+                ? LayerHolders.NONE
+                : new LayerHolders(
+                        cluster.hosts.stream()
+                                .filter(node -> nodes.knows(node.id))
+                                .flatMap(node -> model.node(node).loaded.stream()
+                                        .map(layers -> new LayerHolders.Holder(
+                                                node.contact,
+                                                layers,
+                                                node.hardware().weights())))
+                                .toList(),
+                        model.sizes.positionBytes(),
+                        0,
+                        Set.of());
     }
 }

@@ -191,7 +191,11 @@ final class SimNode {
         loaded.remove(layers);
         cluster.transfers.cancel(host, layers);
         backups.keySet().removeIf(backup -> backup.layers().equals(layers));
-        drop(stage -> stage.task.layers().equals(layers), host + " has dropped layers " + layers);
+        drop(
+                stage -> stage.task.section()
+                        ? layers.contains(stage.task.layers())
+                        : stage.task.layers().equals(layers),
+                host + " has dropped layers " + layers);
     }
 
     /** Returns null if the task is refused. */
@@ -210,12 +214,16 @@ final class SimNode {
             return Result.TaskAccepted.outranked(task.pipeline(), task.stage(), outrankedBy);
         }
         drop(stage -> Terms.isReplaced(stage.task, task), "another coordinator works for the model now");
-        if (isOutdated || !loaded.contains(task.layers())) {
+        if (isOutdated
+                || !(task.section()
+                        ? loaded.stream().anyMatch(range -> range.contains(task.layers()))
+                        : loaded.contains(task.layers()))) {
             return null;
         }
         coordinator.onClose(() -> drop(stage -> stage.coordinator == coordinator, null));
         drop(stage -> stage == before, null);
-        boolean fresh = before == null || !before.task.layers().equals(task.layers());
+        boolean fresh =
+                before == null || task.section() || !before.task.layers().equals(task.layers());
         StageModel layers =
                 before == null || fresh ? new StageModel(task.layers(), task.next() == null, LOG_BYTES) : before.model;
         var stage = new Running(layers, task, coordinator);
@@ -411,7 +419,9 @@ final class SimNode {
             long held = stage.model.sessions().stream()
                     .filter(session -> session != 0)
                     .count();
-            if (stage.task.pipeline() != pipeline || !stage.task.epoch().equals(present) || held > sequences) {
+            if (stage.task.section()
+                    ? stage.task.pipeline() != ~pipeline || held > 1
+                    : stage.task.pipeline() != pipeline || !stage.task.epoch().equals(present) || held > sequences) {
                 found.add((stage.task.pipeline() == pipeline ? "a" : "another pipeline's") + " stage "
                         + stage.task.stage() + " of epoch " + stage.task.epoch().number() + " at " + host + " with "
                         + held + " sequences, of which " + sequences + " are cached");

@@ -2,15 +2,22 @@ package shoal.codec.serving.world;
 
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.ToDoubleFunction;
 import java.util.function.ToIntBiFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.SignedClaim;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
 import shoal.codec.serving.CheckOutcome;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
@@ -51,9 +58,10 @@ final class SimStageCalls {
                         wish.pipeline(),
                         (_, _) -> 1,
                         least -> coordinator.feed(new EngineInput.Checked(wish, check(wish, least > 0))));
-            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix) ->
+            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix, var _) ->
                 askStages(prefix.engine(), prefix.pipeline(), (node, stage) -> keep(prefix, node, stage), _ -> {});
             case EngineEffect.RestorePrefix wish -> restore(wish);
+            case EngineEffect.CopyPages wish -> copy(wish);
             default -> {} // No file rests on a lie, since audits exclude them.
         }
     }
@@ -156,6 +164,79 @@ final class SimStageCalls {
                                 return found;
                             },
                             done);
+                });
+    }
+
+    /** Sources and targets are asked as the product asks them, and the pages take their time on the links. */
+    private void copy(EngineEffect.CopyPages wish) {
+        var rates = new HashMap<NodeId, Double>();
+        var bytes = new HashMap<SimHost, Long>();
+        for (EngineEffect.StageSession target : wish.targets()) {
+            for (EngineEffect.StageSession source : wish.sources()) {
+                if (source.sharedWith(target) instanceof LayerRange layers && hostOf(source) != hostOf(target)) {
+                    long size = cluster.sizes.positionBytes() * layers.count() * (wish.to() - wish.from());
+                    bytes.merge(hostOf(source), size, Long::sum);
+                    bytes.merge(hostOf(target), size, Long::sum);
+                }
+            }
+        }
+        List<SimHost> stages = (wish.goesToSections() ? wish.sources() : wish.targets())
+                .stream().map(this::hostOf).toList();
+        ToDoubleFunction<SimHost> seconds =
+                node -> bytes.getOrDefault(node, 0L) / node.hardware().link();
+        double shared = stages.stream().mapToDouble(seconds).max().orElse(0);
+        bytes.forEach((node, size) -> rates.put(node.id, size / Math.max(shared, seconds.applyAsDouble(node))));
+        int millis =
+                (int) (1000 * bytes.keySet().stream().mapToDouble(seconds).max().orElse(0));
+        Consumer<String> end = failure -> coordinator.feed(new EngineInput.PagesCopied(wish, rates, failure));
+        this.<List<Long>>askSessions(
+                wish.sources(),
+                (session, stage) -> stage.cache(session, wish.to()),
+                end,
+                caches -> host.process().after(millis, () -> {
+                    Violation.unless(Set.copyOf(caches).size() == 1, "stages hold different pages of one prompt");
+                    cluster.worked();
+                    askSessions(
+                            wish.targets(),
+                            (session, stage) -> stage.append(
+                                            session,
+                                            wish.from(),
+                                            caches.getFirst().subList(wish.from(), wish.to()),
+                                            wish.goesToSections())
+                                    ? true
+                                    : null,
+                            end,
+                            _ -> end.accept(""));
+                }));
+    }
+
+    private SimHost hostOf(EngineEffect.StageSession place) {
+        return cluster.host(place.node().id());
+    }
+
+    /** @param answer gives null to refuse */
+    private <T> void askSessions(
+            List<EngineEffect.StageSession> places,
+            BiFunction<Long, StageModel, @Nullable T> answer,
+            Consumer<String> failed,
+            Consumer<List<T>> done) {
+        coordinator.nodes.<Optional<T>>askAll(
+                places.stream().map(this::hostOf).toList(),
+                (index, reply) -> {
+                    EngineEffect.StageSession place = places.get(index);
+                    reply.accept(Optional.ofNullable(hostOf(place).node().stage(place.pipeline(), place.stage()))
+                            .map(stage -> answer.apply(place.session(), stage)));
+                },
+                replies -> {
+                    List<T> all = replies.stream()
+                            .filter(Objects::nonNull)
+                            .flatMap(Optional::stream)
+                            .toList();
+                    if (all.size() == places.size()) {
+                        done.accept(all);
+                    } else {
+                        failed.accept("a stage has refused");
+                    }
                 });
     }
 }

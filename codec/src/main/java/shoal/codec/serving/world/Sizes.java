@@ -37,8 +37,17 @@ record Sizes(
     /** A step with so many tokens more takes twice as long. */
     private static final double TOKENS_OF_DOUBLING = 12;
 
-    /** The rates are in bytes a second. @param weights that it passes for one token */
-    record Hardware(long memoryBytes, double link, double disk, double weights) {}
+    /**
+     * The rates are in bytes a second.
+     *
+     * @param weights that it passes for one token
+     * @param tokensOfDoubling which make its speed in prompts differ from that in answers
+     */
+    record Hardware(long memoryBytes, double link, double disk, double weights, double tokensOfDoubling) {
+        Hardware(long memoryBytes, double link, double disk, double weights) {
+            this(memoryBytes, link, disk, weights, TOKENS_OF_DOUBLING);
+        }
+    }
 
     static Sizes toy(List<Scenario.Host> hosts) {
         return new Sizes(
@@ -102,7 +111,7 @@ record Sizes(
 
     long stepNanos(Hardware machine, int layerCount, int tokens) {
         return isReal()
-                ? (long) (1e9 * layerCount * layerBytes / machine.weights() * (1 + tokens / TOKENS_OF_DOUBLING))
+                ? (long) (1e9 * layerCount * layerBytes / machine.weights() * (1 + tokens / machine.tokensOfDoubling()))
                 : layerCount * (8_000_000 + 50_000L * tokens);
     }
 

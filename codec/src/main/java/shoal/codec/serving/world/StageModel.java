@@ -98,6 +98,19 @@ public final class StageModel {
         ledger.restored(session, cache.size());
     }
 
+    /** Returns whether the session was at this position. Only a section goes back to it. */
+    boolean append(long session, int from, List<Long> pages, boolean isSection) {
+        if (isSection ? ledger.length(session) < from : ledger.length(session) != from) {
+            return false;
+        }
+        List<Long> own = inputs.computeIfAbsent(session, _ -> new ArrayList<>());
+        own.subList(from, own.size()).clear();
+        own.addAll(pages);
+        finals.remove(session);
+        ledger.takenUp(session, own.size());
+        return true;
+    }
+
     public Set<Long> sessions() {
         return inputs.keySet();
     }

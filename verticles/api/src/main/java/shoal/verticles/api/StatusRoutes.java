@@ -28,6 +28,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.proof.VerdictFolder;
+import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -80,8 +81,21 @@ record StatusRoutes(
                                 request,
                                 200,
                                 withCoordinator(
-                                        SwarmPages.nodes(state, models.pictures()),
+                                        withPrompts(SwarmPages.nodes(state, models.pictures()), state, request),
                                         state.leads() ? models.proxy().own() : null))));
+    }
+
+    /** A person's prompts are shown to that person alone. */
+    private ObjectNode withPrompts(ObjectNode json, Local.SwarmState state, RoutingContext request) {
+        ArrayNode prompts = json.putArray("prompts");
+        String user = models.pictures().user(request);
+        state.prompts().stream()
+                .filter(prompt -> Users.mayRead(user, prompt.user()))
+                .forEach(prompt -> prompts.addObject()
+                        .put("read", prompt.read())
+                        .put("tokens", prompt.tokens())
+                        .put("text", prompt.text()));
+        return json;
     }
 
     private ObjectNode withCoordinator(ObjectNode json, @Nullable NodeId leader) {

@@ -96,7 +96,7 @@ public record Forecast(List<String> machines, long missingBytes, int shortContex
                 machine.gpu());
     }
 
-    private static NodeId id(String name) {
+    static NodeId id(String name) {
         return new NodeId(Hash256.sha256(name.getBytes(StandardCharsets.UTF_8)));
     }
 

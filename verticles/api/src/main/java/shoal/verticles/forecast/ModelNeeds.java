@@ -15,7 +15,10 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.Fitting;
+import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.MemoryAccount;
+import shoal.codec.pipeline.PlacementPlanner;
 import shoal.verticles.hub.Catalogue;
 
 /**
@@ -61,6 +64,39 @@ public record ModelNeeds(
                         Math.min(fileBytes, CONTEXT_BYTES) / MemoryAccount.USUAL_CONTEXT / ASSUMED_LAYERS,
                         MemoryAccount.USUAL_CONTEXT),
                 true,
+                tokenBytes,
+                type);
+    }
+
+    /** The longest context, up to so many tokens, that machines with these bytes hold together; 0 if they do not hold the model. */
+    public int longestContext(List<Long> memoryBytes, int most) {
+        List<PlacementPlanner.Candidate> machines = IntStream.range(0, memoryBytes.size())
+                .mapToObj(i ->
+                        new PlacementPlanner.Candidate(Forecast.id("machine " + i), memoryBytes.get(i), Set.of(), null))
+                .toList();
+        return Fitting.dense(List.of(new Fitting.Cut(
+                        parts,
+                        new PlacementPlanner.Question(
+                                parts.stream()
+                                        .map(LayerWeights.Part::memoryBytes)
+                                        .toList(),
+                                machines,
+                                Forecast.id(""),
+                                LinkTimes.LOCAL,
+                                1,
+                                false,
+                                costs))))
+                .longestContext(most);
+    }
+
+    ModelNeeds withCache(long bytesPerToken) {
+        return new ModelNeeds(
+                parts,
+                CutCosts.even(
+                        parts.stream().map(LayerWeights.Part::layers).toList(),
+                        Math.ceilDiv(bytesPerToken, parts.size()),
+                        costs.positions()),
+                isEstimate,
                 tokenBytes,
                 type);
     }

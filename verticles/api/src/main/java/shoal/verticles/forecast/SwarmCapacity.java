@@ -3,6 +3,7 @@ package shoal.verticles.forecast;
 import java.util.Comparator;
 import java.util.List;
 import shoal.codec.gguf.GgmlType;
+import shoal.verticles.hub.Catalogue;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
@@ -51,5 +52,15 @@ public record SwarmCapacity(List<Capacity> machines, List<String> absent) {
 
     public Forecast forecast(ModelNeeds model) {
         return Forecast.of(model, this);
+    }
+
+    /** About the longest request that these machines would answer; 0 if that is not known. */
+    public int longestContext(Catalogue.Entry model) {
+        return model.context() instanceof Catalogue.Context own
+                ? ModelNeeds.of(model)
+                        .withCache(own.bytesPerToken())
+                        .longestContext(
+                                machines.stream().map(Capacity::memoryBytes).toList(), own.tokens())
+                : 0;
     }
 }

@@ -13,10 +13,13 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.gguf.GgmlType;
+import shoal.codec.models.ModelFacts;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.residency.ResidencyEffect;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
@@ -25,6 +28,7 @@ import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.model.ModelFinder;
 import shoal.verticles.coordinator.nodes.Commands;
 import shoal.verticles.coordinator.placement.Placer;
+import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
@@ -40,6 +44,9 @@ final class ForecastVerticle extends VerticleBase {
     private final LoadingVerticle.Coordinations coordinations;
     private final Commands commands;
 
+    /** By the models' digests, so that each header is read once. */
+    private final Map<String, Future<ModelNeeds>> needs = new HashMap<>();
+
     ForecastVerticle(Peers peers, CommandBus bus, SwarmBook book, LoadingVerticle.Coordinations coordinations) {
         this.peers = peers;
         this.bus = bus;
@@ -51,6 +58,11 @@ final class ForecastVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         bus.answerLocally(Addresses.FORECAST, this::forecast);
+        bus.answerLocally(
+                Addresses.LONGEST_CONTEXT,
+                file -> bus.picture(false)
+                        .compose(swarm -> longestContext(
+                                swarm, swarm.inventory().model(file).orElseThrow())));
         return Future.succeededFuture();
     }
 
@@ -66,11 +78,50 @@ final class ForecastVerticle extends VerticleBase {
             return Future.succeededFuture(Map.of());
         }
         Future<List<Result.Capabilities>> nodes = nodes();
-        var task = new ResidencyEffect.Start(0, listed.servedFile(), true, false, List.of());
-        return vertx.executeBlocking(() -> coordinations.of(listed, task), false)
-                .compose(wish -> new ModelFinder(vertx, peers, bus, wish.profile(), wish.preset(), wish.origin())
-                        .find()
-                        .compose(model -> nodes.compose(all -> place(wish, model, all))));
+        return coordination(listed)
+                .compose(wish -> find(wish).compose(model -> nodes.compose(all -> place(wish, model, all))));
+    }
+
+    private Future<Coordination> coordination(SwarmModel listed) {
+        return vertx.executeBlocking(
+                () -> coordinations.of(
+                        listed, new ResidencyEffect.Start(0, listed.servedFile(), true, false, List.of())),
+                false);
+    }
+
+    private Future<Model> find(Coordination wish) {
+        return new ModelFinder(vertx, peers, bus, wish.profile(), wish.preset(), wish.origin()).find();
+    }
+
+    private Future<Integer> longestContext(SwarmPicture swarm, SwarmModel listed) {
+        ModelFacts facts = Objects.requireNonNull(listed.facts());
+        List<Long> memory = swarm.machines().values().stream()
+                .filter(seen -> seen.presence() == SwarmPicture.Presence.ON)
+                .map(seen -> seen.disk().memoryBytes())
+                .toList();
+        return coordination(listed).compose(wish -> {
+            int chosen = wish.profile().compute().contextLength();
+            int most = chosen == 0 ? facts.contextLength() : Math.min(chosen, facts.contextLength());
+            // No cache is larger than keys and values of the model's full width in F32, so this needs no header.
+            if (memory.stream()
+                    .anyMatch(bytes ->
+                            bytes >= facts.sizeBytes() + 2L * Float.BYTES * facts.hidden() * facts.layers() * most)) {
+                return Future.succeededFuture(most);
+            }
+            needs.values().removeIf(Future::failed);
+            return needs.computeIfAbsent(
+                            facts.digest(),
+                            _ -> find(wish)
+                                    .map(model -> new ModelNeeds(
+                                            model.finestParts(),
+                                            new Placer(vertx, peers, bus, commands, wish.profile(), () -> 0)
+                                                    .parts(model)
+                                                    .cuts(),
+                                            false,
+                                            0,
+                                            GgmlType.F32)))
+                    .compose(model -> vertx.executeBlocking(() -> model.longestContext(memory, most), false));
+        });
     }
 
     /** Those that have answered. */

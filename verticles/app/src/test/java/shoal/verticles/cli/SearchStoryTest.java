@@ -49,7 +49,7 @@ final class SearchStoryTest {
             String both = testbed.on("laptop").attempt("search", "qwen3:").said();
             assertTrue(
                     both.matches(
-                            "(?s).*:4b [^\n]* alone +about .*:8b [^\n]* fits on \\w+ \\+ \\w+ +about .*:14b [^\n]* needs 2.1 GB more memory.*"),
+                            "(?s).*:4b [^\n]* alone, context \\d+k +about .*:8b [^\n]* fits on \\w+ \\+ \\w+, context 14k +about .*:14b [^\n]* needs 2.1 GB more memory.*"),
                     both);
             String doctor = testbed.on("laptop").attempt("doctor").out();
             assertTrue(

@@ -73,6 +73,11 @@ public final class Catalogue {
                             .most();
         }
 
+        /** Null where it is not known. */
+        public @Nullable Context context() {
+            return CONTEXTS.get(name);
+        }
+
         public String address() {
             return "hf.co/" + source;
         }
@@ -93,6 +98,14 @@ public final class Catalogue {
                             .find();
         }
     }
+
+    /** A model's own context, and what a token takes in its KV cache. */
+    public record Context(int tokens, long bytesPerToken) {}
+
+    private static final Map<String, Context> CONTEXTS = rows("contexts")
+            .collect(Collectors.toMap(
+                    columns -> columns[0],
+                    columns -> new Context(Integer.parseInt(columns[1]), Long.parseLong(columns[2]))));
 
     private Catalogue() {}
 
@@ -209,11 +222,14 @@ public final class Catalogue {
     }
 
     private static Stream<String[]> rows(boolean ofSampling) {
-        try (InputStream in = Objects.requireNonNull(Catalogue.class.getResourceAsStream("/hub/catalogue.txt"))) {
+        return rows("catalogue").filter(columns -> columns[columns.length - 1].contains("=") == ofSampling);
+    }
+
+    private static Stream<String[]> rows(String table) {
+        try (InputStream in = Objects.requireNonNull(Catalogue.class.getResourceAsStream("/hub/" + table + ".txt"))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .filter(line -> !line.isBlank() && !line.startsWith("#"))
-                    .filter(line -> line.contains("=") == ofSampling)
                     .map(line -> line.split(" +", -1));
         } catch (IOException unreadable) {
             throw new UncheckedIOException(unreadable);

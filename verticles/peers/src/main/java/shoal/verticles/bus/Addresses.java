@@ -124,6 +124,9 @@ public final class Addresses {
     /** A machine that may coordinate answers with the layers that each machine would compute, if the model with this pieces root were loaded now. */
     public static final Ask<Hash256, Map<NodeId, List<LayerRange>>> FORECAST = new Ask<>("local.forecast");
 
+    /** The same machine answers with the longest context that the machines which are on would hold of the model with this file; 0 for none. */
+    public static final Ask<String, Integer> LONGEST_CONTEXT = new Ask<>("local.longest-context");
+
     /** The verticle that stored the pieces publishes it; the piece server listens. */
     public static final Topic<Local.PiecesVerified> PIECES_VERIFIED = new Topic<>("local.pieces-verified");
 

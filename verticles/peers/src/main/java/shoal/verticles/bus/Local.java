@@ -31,6 +31,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.models.ModelFacts;
+import shoal.codec.models.PromptProgress;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -738,6 +739,9 @@ public sealed interface Local {
 
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {
+        /** How far its prompt is read, as {@link PromptProgress#text}. */
+        record Reading(String text) implements GenerationNews {}
+
         /** Comes once before the first piece, if asked for. @param logprobs as a piece's, for each prompt token but the first */
         record PromptScored(List<List<Logprob>> logprobs) implements GenerationNews {}
 
@@ -847,7 +851,8 @@ public sealed interface Local {
             boolean waitsForNodes,
             AuditState audits,
             List<GroupState> groups,
-            boolean leads)
+            boolean leads,
+            List<PromptProgress> prompts)
             implements Local {
         public SwarmState(
                 @Nullable String model,
@@ -868,7 +873,8 @@ public sealed interface Local {
                     false,
                     AuditState.NONE,
                     List.of(),
-                    accepting);
+                    accepting,
+                    List.of());
         }
     }
 

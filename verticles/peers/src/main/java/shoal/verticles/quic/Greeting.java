@@ -58,6 +58,7 @@ final class Greeting {
             Feature.TRACES,
             Feature.TAKEOVER,
             Feature.PROGRESS,
+            Feature.READING,
             Feature.URGENCY,
             Feature.ADMINISTRATORS);
 

@@ -46,6 +46,7 @@ import shoal.verticles.coordinator.model.ModelOrigin;
 import shoal.verticles.coordinator.model.SiblingFinder;
 import shoal.verticles.coordinator.nodes.Commands;
 import shoal.verticles.coordinator.nodes.StageStreams;
+import shoal.verticles.coordinator.placement.Readers;
 import shoal.verticles.coordinator.requests.EngineDriver;
 import shoal.verticles.coordinator.requests.RawRequests;
 import shoal.verticles.coordinator.requests.Requests;
@@ -247,7 +248,14 @@ public final class CoordinatorVerticle extends VerticleBase {
             return;
         }
         var world = new ModelSurroundings(
-                model, profile, endpoint, upkeep.members(), upkeep.audits().trust(), drafts);
+                model,
+                profile,
+                endpoint,
+                upkeep.members(),
+                upkeep.audits().trust(),
+                drafts,
+                new Readers(model, profile),
+                upkeep::longestContext);
         var siblings = new SiblingFinder(vertx, bus, profile.compute(), model, drafts);
         boolean wantsSibling = profile.coordinator().drafting() && !drafts.hasModel() && model.embedder() == null;
         driver.begin(model, new Coordinator(world.settings(warmsUp), world), this::carryOut, this::failed);
@@ -256,6 +264,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         loading.found();
         driver.feed(new Succession.Input.Begin(task.leads()));
         vertx.setPeriodic(1000, _ -> {
+            upkeep.reviewContext();
             loading.report();
             if (wantsSibling) {
                 siblings.look(generators.get(), loading.spareBytes());

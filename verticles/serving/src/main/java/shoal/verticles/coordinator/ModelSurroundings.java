@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
@@ -12,11 +13,13 @@ import shoal.codec.draft.LongestMatch;
 import shoal.codec.draft.Proposal;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.EmbeddingQueue;
+import shoal.codec.pipeline.Offloading;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Upkeep;
 import shoal.codec.pipeline.Way;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.LayerHolders;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Surroundings;
 import shoal.codec.wire.ActivationType;
@@ -27,12 +30,20 @@ import shoal.verticles.coordinator.model.DraftThread;
 import shoal.verticles.coordinator.model.Embedder;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.nodes.Members;
+import shoal.verticles.coordinator.placement.Readers;
 import shoal.verticles.coordinator.requests.EngineDriver;
 import shoal.verticles.peer.Peers;
 
 /** Answers a {@link Coordinator}'s look-ups from the model's header, the profile and the nodes' reports. One event loop. */
 record ModelSurroundings(
-        Model model, Profile profile, Peers endpoint, Members members, GroupTrust groups, DraftThread drafts)
+        Model model,
+        Profile profile,
+        Peers endpoint,
+        Members members,
+        GroupTrust groups,
+        DraftThread drafts,
+        Readers readers,
+        IntSupplier reach)
         implements Surroundings {
     private static final Duration STALL = Duration.ofSeconds(60);
     private static final String WARM_UP_PROMPT = "Chapter 1. Once upon a time";
@@ -136,5 +147,38 @@ record ModelSurroundings(
     @Override
     public String text(List<Integer> tokens) {
         return model.text(tokens);
+    }
+
+    @Override
+    public LayerHolders holders(Pipeline answering) {
+        return readers.among(members.working(), answering);
+    }
+
+    @Override
+    public int longestContext() {
+        return reach.getAsInt();
+    }
+
+    /** Only a mixture's weights cross a device's bus for each chunk. */
+    @Override
+    public boolean usesDevices(Pipeline stages) {
+        return model.isMixture()
+                && stages.nodes().stream()
+                        .map(members::get)
+                        .anyMatch(node ->
+                                node != null && Offloading.bytesOnGpu(node.devices(), node.kernels(), 0, 1) > 0);
+    }
+
+    @Override
+    public boolean isInUse(NodeId node) {
+        return members.get(node) instanceof Result.Capabilities known && known.inUse();
+    }
+
+    @Override
+    public String nameOf(NodeId node) {
+        return members.get(node) instanceof Result.Capabilities known
+                        && !known.name().isEmpty()
+                ? known.name()
+                : Surroundings.super.nameOf(node);
     }
 }

@@ -166,6 +166,14 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
         return driver.state() == null ? new Epoch(0) : state().upkeep().epoch();
     }
 
+    int longestContext() {
+        return placing.longestContext();
+    }
+
+    void reviewContext() {
+        placing.reviewContext(known(), members.working());
+    }
+
     DiskPrefixes prefixes() {
         return prefixes;
     }
@@ -494,6 +502,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     void announce(UpkeepEffect.Use use) {
         Model known = known();
         Way way = use.way();
+        reviewContext();
         Standing planned = use.planned();
         LOG.info("ready: {} on {}", known.name(), way);
         reached(Milestone.SWARM_READY, "the swarm is ready: a canary token passed through every stage");

@@ -5,7 +5,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +24,7 @@ final class ComputeThread implements AutoCloseable {
     private static final int LOOKS_AT_CLOCK = 32;
 
     private final Vertx vertx;
-    private final ConcurrentLinkedQueue<Runnable> waiting = new ConcurrentLinkedQueue<>();
+    private final ConcurrentLinkedDeque<Runnable> waiting = new ConcurrentLinkedDeque<>();
     private final Thread thread;
     private volatile boolean asleep;
     private volatile boolean closed;
@@ -38,12 +38,22 @@ final class ComputeThread implements AutoCloseable {
     /** Does it when all that was handed over before is done; a task may not throw. For any thread. */
     void execute(Runnable task) {
         waiting.add(task);
+        wake();
+    }
+
+    /** Does it right after the running task. */
+    void executeNext(Runnable task) {
+        waiting.addFirst(task);
+        wake();
+    }
+
+    private void wake() {
         if (asleep) {
             LockSupport.unpark(thread);
         }
     }
 
-    /** The same; the future completes on the caller's context. */
+    /** As {@link #execute}; the future completes on the caller's context. */
     <T> Future<T> run(Callable<T> task) {
         if (closed) {
             return Future.failedFuture(CommandException.notLoaded());

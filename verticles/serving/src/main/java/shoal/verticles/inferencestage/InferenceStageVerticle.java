@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
@@ -286,12 +287,10 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     private void dropUsersOf(@Nullable Stage stage, String why) {
-        for (Member member : members.values()) {
-            if (member.stage().stage() == stage) {
-                lost(member, why);
-            }
-        }
-        dropIf(member -> member.stage().stage() == stage);
+        Predicate<Member> uses =
+                member -> host.sections().wholeOf(member.stage().stage()) == stage;
+        members.values().stream().filter(uses).forEach(member -> lost(member, why));
+        dropIf(uses);
     }
 
     // ------------------------------------------------------------------------------------------- set-up
@@ -315,13 +314,30 @@ public final class InferenceStageVerticle extends VerticleBase {
             return Future.failedFuture(new CommandException(
                     "this node is part of " + MAX_MEMBERS + " pipelines already; ask again when one has ended"));
         }
+        if (task.section()) {
+            return compute.run(() -> Optional.ofNullable(host.openSection(task.infoHash(), task.layers())))
+                    .compose(section -> section.map(stage -> joinSection(key, task, stage))
+                            .orElse(Future.succeededFuture(Result.TaskAccepted.closed(task.pipeline(), task.stage()))));
+        }
         return stageOf(task)
                 .compose(stage -> StageOutputs.open(endpoint, task).compose(ways -> join(key, task, stage, ways)));
     }
 
+    private Future<Result.TaskAccepted> joinSection(Key key, Command.ExecuteTask task, Stage section) {
+        return StageOutputs.open(endpoint, task)
+                .compose(ways -> join(key, task, section, ways))
+                .onFailure(_ -> {
+                    dropIf(member -> member.stage().stage() == section);
+                    compute.execute(() -> host.sections().close(section));
+                });
+    }
+
     /** What the same stage held under an older epoch stays. */
     private Future<Result.TaskAccepted> join(Key key, Command.ExecuteTask task, Stage stage, StageOutputs ways) {
-        if (host.find(task.infoHash(), task.layers()) == null) { // The layers were dropped while the streams opened.
+        if (task.section()
+                ? !host.isOpen(stage)
+                : host.find(task.infoHash(), task.layers())
+                        == null) { // The layers were dropped while the streams opened.
             ways.end();
             return Future.failedFuture(CommandException.notLoaded());
         }
@@ -366,7 +382,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                             fresh ? shelf.held(task.pipeline(), stage, task::isCopiedStage) : Result.HeldCopies.NONE,
                             room.contextLength(),
                             room.snapshotPages(),
-                            stage.draftBlock() != null,
+                            !task.section() && stage.draftBlock() != null,
                             true);
                 })
                 .andThen(_ -> work.end());
@@ -387,6 +403,9 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     private PipelineStage pipelineStage(Command.ExecuteTask task, Stage stage) {
+        if (task.section()) {
+            return PipelineStage.section(stage);
+        }
         return new PipelineStage(
                         stage,
                         () -> Objects.requireNonNull(host.tokenizer(task.infoHash(), task.layers())),
@@ -458,8 +477,13 @@ public final class InferenceStageVerticle extends VerticleBase {
                                 message)));
     }
 
-    private void dropSessionsOf(PeerConnection lost) {
-        dropIf(member -> member.task().coordinator().id().equals(lost.id()));
+    /** The coordinator may have a second connection, and would then wait for these stages in vain. */
+    private void dropSessionsOf(PeerConnection gone) {
+        Predicate<Member> orphaned = member -> member.task().isCoordinator(gone.id());
+        members.values().stream()
+                .filter(orphaned)
+                .forEach(member -> lost(member, "a stage has lost its connection to the coordinator"));
+        dropIf(orphaned);
     }
 
     private void dropIf(Predicate<Member> condition) {
@@ -477,6 +501,9 @@ public final class InferenceStageVerticle extends VerticleBase {
             member.copies().end();
             compute.run(() -> {
                 member.stage().close();
+                if (member.task().section()) {
+                    host.sections().close(member.stage().stage());
+                }
                 return null;
             });
         }

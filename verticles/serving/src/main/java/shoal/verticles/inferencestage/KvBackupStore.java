@@ -276,6 +276,10 @@ final class KvBackupStore implements AutoCloseable {
         }
     }
 
+    long maxBytes() {
+        return maxBytes;
+    }
+
     long sizeBytes() {
         return bytes;
     }

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +57,8 @@ final class PipelineStage implements AutoCloseable {
     private final StageLedger ledger = new StageLedger();
     private final ReplayLog log;
     private final KvBackupStore shelf;
-    private final PageCopies copies = new PageCopies();
+    private final PageCopies copies;
+    private final boolean isSection;
     private final SnapshotCopies snapshotCopies = new SnapshotCopies();
     private final @Nullable StageDrafting drafting;
     private final PendingImageRows images = new PendingImageRows();
@@ -100,10 +102,35 @@ final class PipelineStage implements AutoCloseable {
      */
     PipelineStage(
             Stage stage, Supplier<Tokenizer> tokenizer, long logBytes, KvBackupStore shelf, LongConsumer tokenNanos) {
+        this(stage, tokenizer, logBytes, shelf, tokenNanos, false);
+    }
+
+    /** A section only reads prompts, and nothing takes over from it. */
+    static PipelineStage section(Stage stage) {
+        return new PipelineStage(
+                stage,
+                () -> {
+                    throw new IllegalStateException("a section chooses no tokens");
+                },
+                0,
+                new KvBackupStore(0),
+                _ -> {},
+                true);
+    }
+
+    private PipelineStage(
+            Stage stage,
+            Supplier<Tokenizer> tokenizer,
+            long logBytes,
+            KvBackupStore shelf,
+            LongConsumer tokenNanos,
+            boolean isSection) {
+        this.isSection = isSection;
+        copies = new PageCopies(shelf.maxBytes());
         this.shelf = shelf;
         this.stage = stage;
         this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
-        this.drafting = StageDrafting.of(stage);
+        this.drafting = isSection ? null : StageDrafting.of(stage);
         this.transcript = new StageTranscripts(stage);
         this.early = new EarlyStep(stage, rows::output);
         this.embedding = new StageEmbedding(stage, rows);
@@ -204,6 +231,7 @@ final class PipelineStage implements AutoCloseable {
 
     private void computed(BatchHead head, long sinceNanos) {
         transcript.computed(head);
+        copies.computed(head);
         if (isOneEarlyToken(head)) {
             tokenNanos.accept(System.nanoTime() - sinceNanos);
         }
@@ -397,6 +425,33 @@ final class PipelineStage implements AutoCloseable {
             length = memory.resumePoint(length - length % CacheShape.PAGE_POSITIONS);
         }
         return length == 0 ? null : memory.fork(length);
+    }
+
+    void read(long session, Consumer<SequenceMemory> reader) {
+        early.undo();
+        if (!(sequences.get(session) instanceof SequenceMemory memory) || !waiting.isEmpty()) {
+            throw new IllegalStateException("layers " + stage.range() + " do not hold that sequence");
+        }
+        reader.accept(memory);
+    }
+
+    /** Pages that come late must not replace what an answering stage has computed since, so only a section goes back for them. */
+    void append(long session, int from, Consumer<SequenceMemory> writer) {
+        if (isSection && from == 0 && !closed) {
+            forgetAll();
+            sequences.put(session, stage.openSequence());
+        }
+        read(session, memory -> {
+            if (isSection && memory.length() > from) {
+                memory.truncate(from);
+            }
+            if (memory.length() != from) {
+                throw new IllegalStateException(
+                        "layers " + stage.range() + " are at position " + memory.length() + ", not at " + from);
+            }
+            writer.accept(memory);
+            ledger.takenUp(session, memory.length());
+        });
     }
 
     /** Holds a restored prefix as a session that others fork, until it is released. */

@@ -88,6 +88,7 @@ public final class StageHost implements AutoCloseable {
 
     private final @Nullable SpeedBook speeds;
     private final NodeExperts experts;
+    private final StageSections sections = new StageSections();
     private final AtomicBoolean speedsAreWanted = new AtomicBoolean();
 
     /** Which of the stages is measured next; of the computing thread. */
@@ -331,12 +332,27 @@ public final class StageHost implements AutoCloseable {
     /** Whether a stage computes with this file. It does not block. */
     boolean reads(Stage stage, Hash256 file) {
         return usable().stream()
-                .anyMatch(
-                        known -> known.stage() == stage && known.shard().files().contains(file));
+                .anyMatch(known -> known.stage() == sections.wholeOf(stage)
+                        && known.shard().files().contains(file));
     }
 
     boolean isOpen(Stage stage) {
-        return open.stream().anyMatch(known -> known.stage() == stage);
+        return open.stream().anyMatch(known -> known.stage() == sections.wholeOf(stage));
+    }
+
+    StageSections sections() {
+        return sections;
+    }
+
+    /** As {@link StageSections#open}; also null if no open stage has these layers. */
+    @Nullable Stage openSection(Hash256 piecesRoot, LayerRange layers) {
+        return open.stream()
+                .filter(known -> known.shard().piecesRoot().equals(piecesRoot)
+                        && known.stage().range().contains(layers))
+                .findFirst()
+                .map(known -> sections.open(
+                        known, layers, new StageSettings(kernels, maxContext, cacheType), freeBytes() + gpuBytes))
+                .orElse(null);
     }
 
     /** Open stages that follow each other from a model's first layer to its last; empty if some are missing. */
@@ -372,6 +388,9 @@ public final class StageHost implements AutoCloseable {
 
     /** A model's stages on this node hold equally long sequences, in what the other models leave them. */
     StageRoom room(Stage stage) {
+        if (sections.wholeOf(stage) != stage) {
+            return sections.room(stage, room(sections.wholeOf(stage)));
+        }
         List<Open> all = usable();
         if (!(all.stream().filter(known -> known.stage() == stage).findFirst().orElse(null) instanceof Open self)) {
             throw CommandException.notLoaded();
@@ -526,6 +545,7 @@ public final class StageHost implements AutoCloseable {
     }
 
     private void close(Open known) {
+        sections.close(known.stage());
         if (known.held() != null) {
             known.held().retire();
         }
@@ -598,6 +618,26 @@ public final class StageHost implements AutoCloseable {
                                 memoryBytes - taken,
                                 List.of(needs.less(pageable).inAccount()))
                         .longestContext(wanted));
+        if (pageable > 0 && needs.inAccount().bytes(context) > memoryBytes - taken) {
+            // Paged experts fill all that is left, so a long request would find no room later.
+            long affordable = Math.min(
+                            (memoryBytes - taken) / 4,
+                            (memoryBytes
+                                            - taken
+                                            - needs.less(pageable).inAccount().bytes(0))
+                                    / 2)
+                    / Math.max(1, needs.cacheBytesPerToken());
+            context = Math.max(
+                    context,
+                    Math.clamp(
+                            affordable,
+                            0,
+                            Math.min(
+                                    MemoryAccount.ROOMY_CONTEXT,
+                                    Math.min(
+                                            maxContext,
+                                            Architectures.config(header).contextLength()))));
+        }
         long needed = needs.inAccount().bytes(context);
         long trunk = needed - mixture.totalBytes();
         NodeExperts.Limits limits =
@@ -677,7 +717,7 @@ public final class StageHost implements AutoCloseable {
 
     /** Call it on the computing thread, before the stage computes. */
     void requireSound(Stage stage) {
-        if (!guard.isSound(stage, this::usable)) {
+        if (!guard.isSound(sections.wholeOf(stage), this::usable)) {
             throw new CommandException(
                     ErrorCode.DAMAGED, "the model's file was changed while it was loaded. Pull it again.");
         }

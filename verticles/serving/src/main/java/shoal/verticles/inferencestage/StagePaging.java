@@ -34,6 +34,9 @@ final class StagePaging {
     /** A disk brings an expert well within this time; a far or dying holder does not. */
     static final long TIMEOUT_NANOS = 100_000_000;
 
+    /** Such a chunk needs nearly all experts. Setting it aside would only read them twice. */
+    private static final int LONG_CHUNK = 256;
+
     /** Sequences whose usage and deferrals are remembered. */
     private static final int REMEMBERED = 512;
 
@@ -88,7 +91,8 @@ final class StagePaging {
     /** Runs a micro-batch. Returns null if it has passed. */
     @Nullable Setback run(BatchHead head, Batch batch, Runnable computing) {
         try {
-            cache.watching(understood && canGoBack ? watcher(head, batch) : null, computing);
+            cache.watching(
+                    understood && canGoBack && head.tokenCount() < LONG_CHUNK ? watcher(head, batch) : null, computing);
         } catch (SetAside late) {
             batch.slices().forEach(this::undo);
             return late.setback;

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
@@ -29,7 +30,9 @@ final class StageSharing {
             throw new CommandException("it does not have all layers of this model");
         }
         return new WholeModel(
-                stages.stream().<SharedStage>map(Turns::new).toList(),
+                stages.stream()
+                        .<SharedStage>map(stage -> new Turns(stage, false))
+                        .toList(),
                 stages.stream()
                         .mapToInt(stage -> host.room(stage).contextLength())
                         .min()
@@ -37,7 +40,7 @@ final class StageSharing {
     }
 
     StageSessions sessions(PipelineStage runs) {
-        var turns = new Turns(runs.stage());
+        var turns = new Turns(runs.stage(), true);
         return new StageSessions() {
             @Override
             public SharedStage shared() {
@@ -53,14 +56,27 @@ final class StageSharing {
             public void adopt(long session, SequenceMemory memory) {
                 turns.run(() -> runs.adopt(session, memory));
             }
+
+            @Override
+            public void read(long session, Consumer<SequenceMemory> reader) {
+                turns.run(() -> runs.read(session, reader));
+            }
+
+            @Override
+            public void append(long session, int from, Consumer<SequenceMemory> writer) {
+                turns.run(() -> runs.append(session, from, writer));
+            }
         };
     }
 
     /** Stages are closed on the computing thread, so one that is open when a turn begins stays open during it. */
     private final class Turns implements SharedStage {
         private final Stage stage;
+        private final boolean isBrief;
 
-        Turns(Stage stage) {
+        /** @param isBrief whether its turns only copy, and so may go ahead of the chunks that wait */
+        Turns(Stage stage, boolean isBrief) {
+            this.isBrief = isBrief;
             this.stage = stage;
         }
 
@@ -76,7 +92,11 @@ final class StageSharing {
                 requireOpen();
                 return work.get();
             });
-            compute.execute(turn);
+            if (isBrief) {
+                compute.executeNext(turn);
+            } else {
+                compute.execute(turn);
+            }
             try {
                 return turn.get();
             } catch (ExecutionException failure) {

@@ -11,7 +11,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -30,8 +30,8 @@ import shoal.bridge.prefix.PrefixWriter;
 import shoal.bridge.prefix.SharedStage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.prefix.Coverage;
 import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PrefixChain;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.PrefixMessage;
@@ -53,7 +53,10 @@ public final class PrefixStore {
     public static final String MADE = ".prefix";
     private static final String KEPT = ".kept";
 
-    private static final int MOST_FILES = PrefixMessage.MAX_COVERAGES / 2;
+    private static final int MOST_FILES = 1024;
+
+    /** A shorter common beginning is written again, so that it does not keep an unrelated file alive. */
+    private static final int LEAST_CONTINUED = 512;
 
     /** A prefix never takes the last of a disk. */
     private static final long SPARE_BYTES = 64 << 20;
@@ -132,31 +135,55 @@ public final class PrefixStore {
         }
     }
 
-    /** The files that have the beginning of a prompt. */
-    public List<PrefixChoice.Source<Path>> sources(StateKind kind, PageHashes prompt) throws IOException {
-        var sources = new ArrayList<PrefixChoice.Source<Path>>();
-        for (Entry entry : entries()) {
-            Coverage coverage =
-                    entry.header().kind().equals(kind) ? entry.header().coverage(prompt) : null;
-            if (coverage != null && sources.size() < PrefixMessage.MAX_COVERAGES) {
-                sources.add(new PrefixChoice.Source<>(entry.path(), coverage));
+    /** The files that have the beginning of a prompt, those that reach farthest first. */
+    public List<PrefixChoice.Source<List<PrefixChain.Link<Path>>>> sources(StateKind kind, PageHashes prompt)
+            throws IOException {
+        return chains(kind, prompt).reversed().stream()
+                .filter(chain -> chain.coverage() != null)
+                .limit(PrefixMessage.MAX_COVERAGES)
+                .map(chain -> new PrefixChoice.Source<>(chain.links(), Objects.requireNonNull(chain.coverage())))
+                .toList();
+    }
+
+    private List<PrefixChain<Path>> chains(StateKind kind, PageHashes prompt) throws IOException {
+        var files = new LinkedHashMap<Path, PrefixHeader>();
+        entries().stream()
+                .filter(entry -> entry.header().kind().equals(kind))
+                .forEach(entry -> files.put(entry.path(), entry.header()));
+        return PrefixChain.of(files, prompt);
+    }
+
+    /** From where on a further file must have these layers' pages. The files that it will continue count as used. */
+    int continuation(StateKind kind, PageHashes prompt, LayerRange layers) throws IOException {
+        PrefixChain<Path> longest = chains(kind, prompt).stream()
+                .filter(chain -> chain.layers().contains(layers) && chain.positions() >= LEAST_CONTINUED)
+                .max(Comparator.comparingInt(PrefixChain::positions))
+                .orElse(null);
+        if (longest == null) {
+            return 0;
+        }
+        use(longest.links());
+        return longest.positions();
+    }
+
+    /** A file is of no use without those before it, so the first counts as used last. */
+    private static void use(List<PrefixChain.Link<Path>> links) throws IOException {
+        for (PrefixChain.Link<Path> link : links.reversed()) {
+            if (link.file().toString().endsWith(KEPT)) { // A seeder would hash a made file again after each use.
+                Files.setLastModifiedTime(link.file(), FileTime.from(Instant.now()));
             }
         }
-        return sources;
     }
 
     private PrefixView view(StateKind kind, PageHashes pages, LayerRange layers) throws IOException {
-        List<PrefixChoice.Share<Path>> shares =
-                PrefixChoice.shares(sources(kind, pages), layers, pages.positions(), _ -> true);
+        var shares = PrefixChoice.shares(sources(kind, pages), layers, pages.positions(), _ -> true);
         if (shares.isEmpty()) {
             throw new IOException("no file here has layers " + layers + " of these " + pages.positions() + " tokens");
         }
-        for (PrefixChoice.Share<Path> share : shares) {
-            if (share.holder().toString().endsWith(KEPT)) { // A seeder would hash a made file again after each use.
-                Files.setLastModifiedTime(share.holder(), FileTime.from(Instant.now()));
-            }
+        for (var share : shares) {
+            use(share.holder());
         }
-        return new PrefixView(shares, pages.positions());
+        return new PrefixView(pages.positions(), shares);
     }
 
     /** A sequence with all these pages, which the caller closes. A file that turns out damaged is dropped. */
@@ -170,13 +197,14 @@ public final class PrefixStore {
     }
 
     /** Writes a file for another node with these layers and pages and nothing else. The caller deletes it. */
-    Path cut(StateKind kind, PageHashes pages, LayerRange layers) throws IOException {
+    Path cut(StateKind kind, PageHashes pages, LayerRange layers, int from) throws IOException {
         var random = new SecureRandom();
         var salt = new byte[Hash256.SIZE_BYTES];
         random.nextBytes(salt);
         try (PrefixView view = view(kind, pages, layers)) {
-            var header =
-                    new PrefixHeader(kind, layers, pages, view.snapshots(), view.parts(), List.of(), Hash256.of(salt));
+            var header = new PrefixHeader(
+                            kind, layers, pages, view.snapshots(), view.parts(), List.of(), Hash256.of(salt))
+                    .from(from);
             return write(
                     keptDirectory().resolve(Long.toHexString(random.nextLong()) + StoredFile.LOAN),
                     header,
@@ -210,7 +238,9 @@ public final class PrefixStore {
         try (PrefixFile file = PrefixFile.open(fetched)) {
             header = file.header();
         }
-        if (!header.kind().equals(kind) || !header.pages().equals(pages) || !within.contains(header.layers())) {
+        if (!header.kind().equals(kind)
+                || Collections.indexOfSubList(pages.hashes(), header.pages().hashes()) < 0
+                || !within.contains(header.layers())) {
             throw new IOException("the lender sent another prefix than was asked for");
         }
         makeRoom(Files.size(fetched));

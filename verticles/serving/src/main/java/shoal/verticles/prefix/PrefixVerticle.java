@@ -12,19 +12,24 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.prefix.PrefixStates;
+import shoal.bridge.prefix.PrefixWriter;
 import shoal.bridge.prefix.SharedStage;
 import shoal.bridge.prefix.StageSessions;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.PrefixMessage;
@@ -32,6 +37,7 @@ import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -62,7 +68,12 @@ public final class PrefixVerticle extends VerticleBase {
     private final Map<Hash256, Path> loans = new HashMap<>();
     private WorkerExecutor readers;
     private WorkerExecutor writer;
+    private PageTransfers transfers;
     private int jobs;
+
+    /** A file that was on its way during a purge must go too. */
+    private final AtomicInteger purges = new AtomicInteger();
+
     private int writes;
 
     @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
@@ -85,6 +96,8 @@ public final class PrefixVerticle extends VerticleBase {
     public Future<?> start() {
         readers = vertx.createSharedWorkerExecutor("prefix-read", 4, 1, TimeUnit.HOURS);
         writer = vertx.createSharedWorkerExecutor("prefix-write", 1, 1, TimeUnit.HOURS);
+        transfers =
+                new PageTransfers(peers, readers, CacheType.of(profile.compute().cache()));
         peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));
         // They may stem from an earlier run, in which nobody noticed the damage.
         bus.listen(Addresses.FILE_DAMAGED, _ -> purge(_ -> true));
@@ -94,7 +107,31 @@ public final class PrefixVerticle extends VerticleBase {
         });
     }
 
+    @Override
+    public Future<?> stop() {
+        transfers.close();
+        return Future.succeededFuture();
+    }
+
+    private static void refuse(FrameStream stream, Throwable failure) {
+        stream.refuse(
+                ErrorCode.NOT_FOUND,
+                Bounds.abridge(String.valueOf(failure.getMessage()), Frame.MAX_MESSAGE_CHARACTERS));
+    }
+
     private void serve(FrameStream stream, Frame frame) {
+        try {
+            if (PageMessage.isIn(frame) && PageMessage.of(frame) instanceof PageMessage.Take wish) {
+                transfers.give(wish, stream).onComplete(_ -> stream.end());
+            } else {
+                serveCoordinator(stream, frame);
+            }
+        } catch (MalformedException wrong) {
+            refuse(stream, wrong);
+        }
+    }
+
+    private void serveCoordinator(FrameStream stream, Frame frame) {
         if (!stream.peer().isCoordinatorOf(profile.cluster().name())) {
             stream.refuse(ErrorCode.NOT_ALLOWED, "only this cluster's coordinators may ask for kept prefixes");
             return;
@@ -105,19 +142,49 @@ public final class PrefixVerticle extends VerticleBase {
         }
         jobs++;
         Future.succeededFuture()
-                .compose(_ -> answer(PrefixMessage.of(frame), stream.peer().id()))
+                .compose(_ -> PageMessage.isIn(frame)
+                        ? answer(PageMessage.of(frame), stream.peer().id()).map(PageMessage::toFrame)
+                        : answer(PrefixMessage.of(frame), stream.peer().id()).map(PrefixMessage::toFrame))
                 .onComplete(_ -> jobs--)
-                .onSuccess(answer -> stream.send(answer.toFrame()).onComplete(_ -> stream.end()))
-                .onFailure(failure -> stream.refuse(
-                        ErrorCode.NOT_FOUND,
-                        Bounds.abridge(String.valueOf(failure.getMessage()), Frame.MAX_MESSAGE_CHARACTERS)));
+                .onSuccess(answer -> stream.send(answer).onComplete(_ -> stream.end()))
+                .onFailure(failure -> refuse(stream, failure));
+    }
+
+    private Future<PageMessage> answer(PageMessage question, NodeId coordinator) {
+        return switch (question) {
+            case PageMessage.Offer offer ->
+                sessions(offer.place(), coordinator).compose(stage -> transfers.offer(offer, stage));
+            case PageMessage.Append append ->
+                sessions(append.place(), coordinator).compose(stage -> transfers.append(append, stage));
+            case PageMessage.Take _, PageMessage.Bytes _, PageMessage.Done _ ->
+                Future.failedFuture("that is no question");
+        };
     }
 
     private Future<? extends PrefixMessage> answer(PrefixMessage question, NodeId coordinator) {
         return switch (question) {
             case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject(), false), false);
             case PrefixMessage.FindMade find -> readers.executeBlocking(() -> find(find.subject(), true), false);
-            case PrefixMessage.Lend lend -> lend(lend);
+            case PrefixMessage.Lend lend -> lend(lend.subject(), lend.layers(), 0);
+            case PrefixMessage.LendRest(var subject, LayerRange layers, int from) ->
+                readers.executeBlocking(() -> longest(subject, layers), false)
+                        .compose(length -> length > from
+                                ? lend(subject.upTo(length), layers, from)
+                                : Future.succeededFuture(new PrefixMessage.Done()));
+            case PrefixMessage.Lacks(var subject, LayerRange layers) ->
+                readers.executeBlocking(
+                        () -> new PrefixMessage.Held(
+                                profile.prefix().quotaBytes() == 0
+                                        ? subject.pages().positions()
+                                        : shelf.continuation(kind(subject), subject.pages(), layers)),
+                        false);
+            case PrefixMessage.Mirror(var subject, LayerRange layers, var loan) ->
+                fetch(loan, subject, layers, Urgency.SOON)
+                        .onSuccess(_ -> LOG.info(
+                                "layers {}: another node's prefix of {} tokens has its second copy here",
+                                layers,
+                                subject.pages().positions()))
+                        .map(new PrefixMessage.Done());
             case PrefixMessage.Purge purge -> purge(purge.model()::equals);
             case PrefixMessage.Return back -> endLoan(back.piecesRoot()).map(new PrefixMessage.Done());
             case PrefixMessage.Restore restore ->
@@ -128,7 +195,7 @@ public final class PrefixVerticle extends VerticleBase {
                 sessions(keep.place(), coordinator)
                         .compose(stage -> keep(keep, stage))
                         .map(new PrefixMessage.Done());
-            case PrefixMessage.Found _, PrefixMessage.Lent _, PrefixMessage.Done _ ->
+            case PrefixMessage.Found _, PrefixMessage.Held _, PrefixMessage.Lent _, PrefixMessage.Done _ ->
                 Future.failedFuture("that is no question");
         };
     }
@@ -146,14 +213,16 @@ public final class PrefixVerticle extends VerticleBase {
         return new PrefixMessage.Found(
                 profile.compute().cache(),
                 shelf.sources(kind(subject), subject.pages()).stream()
-                        .filter(source ->
-                                !onlyMade || source.holder().toString().endsWith(PrefixStore.MADE))
+                        .filter(source -> !onlyMade
+                                || source.holder().getLast().file().toString().endsWith(PrefixStore.MADE))
                         .map(PrefixChoice.Source::coverage)
                         .toList());
     }
 
     /** It runs behind the writes that are under way, so that these are deleted too. */
     private Future<PrefixMessage.Done> purge(Predicate<Hash256> model) {
+        purges.incrementAndGet();
+        List.copyOf(loans.keySet()).forEach(this::endLoan);
         return writer.executeBlocking(
                 () -> {
                     shelf.purge(model);
@@ -162,14 +231,18 @@ public final class PrefixVerticle extends VerticleBase {
                 false);
     }
 
-    private Future<PrefixMessage.Lent> lend(PrefixMessage.Lend lend) {
+    private int longest(PrefixMessage.Subject subject, LayerRange layers) throws IOException {
+        return PrefixChoice.longest(
+                shelf.sources(kind(subject), subject.pages()),
+                layers,
+                subject.pages().positions());
+    }
+
+    private Future<PrefixMessage> lend(PrefixMessage.Subject subject, LayerRange layers, int from) {
         if (loans.size() >= MOST_LOANS) {
             return Future.failedFuture(MOST_LOANS + " prefixes are lent already");
         }
-        return readers.executeBlocking(
-                        () -> offer(
-                                shelf.cut(kind(lend.subject()), lend.subject().pages(), lend.layers())),
-                        false)
+        return readers.executeBlocking(() -> offer(shelf.cut(kind(subject), subject.pages(), layers, from)), false)
                 .map(file -> {
                     loans.put(file.piecesRoot(), file.path());
                     vertx.setTimer(LOAN_MILLIS, _ -> endLoan(file.piecesRoot()));
@@ -202,7 +275,7 @@ public final class PrefixVerticle extends VerticleBase {
         LayerRange layers = stage.shared().stage().range();
         long begun = System.nanoTime();
         return Future.join(restore.loans().stream()
-                        .map(loan -> fetch(loan, subject, layers))
+                        .map(loan -> fetch(loan, subject, layers, Urgency.NOW))
                         .toList())
                 .compose(_ -> onReader(() -> {
                     Bounds.requireRange(
@@ -222,14 +295,19 @@ public final class PrefixVerticle extends VerticleBase {
                         (System.nanoTime() - begun) / 1_000_000));
     }
 
-    private Future<?> fetch(PrefixMessage.Loan loan, PrefixMessage.Subject subject, LayerRange layers) {
+    private Future<?> fetch(
+            PrefixMessage.Loan loan, PrefixMessage.Subject subject, LayerRange layers, Urgency urgency) {
+        int purgesBefore = purges.get();
         var wish = new Local.FetchFile(
                 loan.piecesRoot(),
                 UUID.randomUUID() + StoredFile.LOAN,
                 List.of(new Contact(loan.lender(), loan.addresses())),
                 new Local.Part.Whole(),
                 loan.size(),
-                null);
+                null,
+                List.of(),
+                urgency,
+                true);
         return onReader(() -> shelf.requireFits(loan.size()))
                 .compose(_ -> bus.ask(Addresses.FETCH, wish))
                 .compose(file -> onReader(() -> {
@@ -237,6 +315,9 @@ public final class PrefixVerticle extends VerticleBase {
                         throw new IOException("the lender named a file that is no prefix");
                     }
                     shelf.take(file.path(), kind(subject), subject.pages(), layers);
+                    if (purges.get() != purgesBefore) {
+                        shelf.purge(subject.model()::equals);
+                    }
                 }))
                 .eventually(() -> onReader(() -> {
                     if (store.find(loan.piecesRoot()).filter(StoredFile::isLoan).isPresent()) {
@@ -268,11 +349,15 @@ public final class PrefixVerticle extends VerticleBase {
         LayerRange layers = stage.stage().range();
         PageHashes pages = subject.pages().upTo(memory.length());
         try {
-            int have = PrefixChoice.longest(shelf.sources(kind(subject), pages), layers, pages.positions());
+            int have = longest(subject.upTo(pages.positions()), layers);
             if (PrefixChoice.isWorthKeeping(
                     pages.positions(), have, profile.prefix().minTokens())) {
                 PrefixHeader header = PrefixStates.describe(kind(subject), layers, pages, List.of(), memory);
-                shelf.keep(header, file -> PrefixStates.save(stage, memory, file));
+                shelf.requireFits(PrefixWriter.sizeBytes(header));
+                int from = Math.min(
+                        shelf.continuation(kind(subject), pages, layers),
+                        pages.positions() - PageHashes.PAGE_POSITIONS);
+                shelf.keep(header.from(from), file -> PrefixStates.save(stage, memory, from, file));
                 LOG.info("layers {}: a prefix of {} tokens is kept on the disk", layers, pages.positions());
             }
         } catch (IOException noRoom) {

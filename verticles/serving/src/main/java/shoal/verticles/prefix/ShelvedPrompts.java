@@ -35,7 +35,8 @@ public final class ShelvedPrompts implements PromptSource {
         try {
             List<PrefixStore.Entry> entries = shelf.entries();
             PageHashes pages = PageHashes.of(prompt, entries.isEmpty() ? 0 : prompt.length - 1);
-            if (entries.stream().allMatch(entry -> entry.header().pages().common(pages) <= held)) {
+            if (entries.stream()
+                    .allMatch(entry -> entry.header().pages().common(pages) <= (entry.isMade() ? held : 0))) {
                 return null;
             }
             int length = PrefixChoice.longest(shelf.sources(kind.get(), pages), stage.range(), pages.positions());

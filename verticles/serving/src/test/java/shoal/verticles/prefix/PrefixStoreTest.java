@@ -141,7 +141,7 @@ class PrefixStoreTest {
         Stage front = stage(0, 0, CacheType.F16);
         first.load(KIND, pages, SharedStage.alone(front)).close();
         for (LayerRange some : List.of(front.range(), new LayerRange(1, layers - 1))) {
-            second.take(first.cut(KIND, pages, some), KIND, pages, some);
+            second.take(first.cut(KIND, pages, some, 0), KIND, pages, some);
         }
         assertArrayEquals(
                 logits(whole, PROMPT), logits(whole, own(second.load(KIND, pages, SharedStage.alone(whole))), PROMPT));

@@ -58,7 +58,7 @@ public record AnthropicRoutes(ModelRouter models, Generator generator) {
         String message = overflow == null
                 ? failure.getMessage()
                 : "prompt is too long: " + overflow.promptTokens() + " tokens > " + (overflow.contextLength() - 1)
-                        + " maximum";
+                        + " maximum." + ApiException.LONGER_CONTEXT;
         ObjectNode json = Replies.object().put("type", "error");
         json.putObject("error").put("type", type).put("message", message);
         return json;

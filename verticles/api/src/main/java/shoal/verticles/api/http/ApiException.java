@@ -7,6 +7,10 @@ import shoal.verticles.bus.Local;
 public final class ApiException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
+    /** Follows a refusal for length. It has no number, since agents read those. */
+    public static final String LONGER_CONTEXT =
+            " Up to the model's own limit, the context grows with another machine or with more memory (shoal config set memory), unless the setting context bounds it.";
+
     private final int status;
     private final String code;
     private final @Nullable String parameter;
@@ -61,7 +65,8 @@ public final class ApiException extends RuntimeException {
                 "This model's maximum context length is " + overflow.contextLength() + " tokens. However, your "
                         + parameter + " resulted in " + overflow.promptTokens()
                         + " tokens. Please reduce the length of the " + parameter + "."
-                        + (truncated ? " The system prompt and the newest turn are never truncated." : ""),
+                        + (truncated ? " The system prompt and the newest turn are never truncated." : "")
+                        + LONGER_CONTEXT,
                 overflow);
     }
 

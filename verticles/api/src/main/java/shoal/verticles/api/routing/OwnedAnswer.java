@@ -174,6 +174,10 @@ public final class OwnedAnswer {
                 client.accept(first);
             }
             case Local.GenerationAccepted _ -> {}
+            case Local.GenerationNews.Reading(String text) -> {
+                spokeNanos = System.nanoTime();
+                awaited.accept(text);
+            }
             case Local.GenerationNews.Piece piece ->
                 driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));
             case Local.GenerationNews.Broken(ErrorCode code, String why)

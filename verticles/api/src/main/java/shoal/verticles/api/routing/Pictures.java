@@ -4,6 +4,7 @@ import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -21,6 +22,7 @@ import shoal.codec.wire.Availability;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Keys;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.Catalogue;
@@ -94,7 +96,25 @@ public final class Pictures {
                                     model.facts(),
                                     ModelPreset.named(model.preset().names()))
                             : model;
-                }));
+                }))
+                .compose(this::withHeldContext);
+    }
+
+    /** A model that is not loaded gets the context that a placement would give it, if that is known in a moment. */
+    private Future<ModelCard> withHeldContext(ModelCard model) {
+        return model.accepting() || !hasRoster
+                ? Future.succeededFuture(model)
+                : bus.ask(Addresses.LONGEST_CONTEXT, model.file())
+                        .timeout(2, TimeUnit.SECONDS)
+                        .otherwise(0)
+                        .map(tokens -> tokens == 0
+                                ? model
+                                : new ModelCard(
+                                        model.file(),
+                                        model.ready(),
+                                        false,
+                                        model.facts().with(tokens, model.facts().chatTemplate()),
+                                        model.preset()));
     }
 
     /** Whether the client must not learn the models' system prompts and messages, as text or as tokens. */

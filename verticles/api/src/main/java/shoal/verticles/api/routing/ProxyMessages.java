@@ -62,7 +62,8 @@ final class ProxyMessages {
         PIECE,
         ENDED,
         BROKEN,
-        EMBEDDED
+        EMBEDDED,
+        READING
     }
 
     private final ByteWriter out = new ByteWriter();
@@ -111,6 +112,8 @@ final class ProxyMessages {
             case Local.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
             case Local.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
+            case Local.GenerationNews.Reading(String text) ->
+                begin(Kind.READING).putText(text);
             case Local.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
             case Local.GenerationNews.PromptScored(var scores) -> {
                 begin(Kind.SCORES);
@@ -293,6 +296,7 @@ final class ProxyMessages {
                     new Local.GenerationAccepted(text(), tokenized(), list(() -> new Local.Warning(text(), text())));
                 case TOO_LONG -> new Local.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new Local.BadRequest(text());
+                case READING -> new Local.GenerationNews.Reading(text());
                 case WAITING -> new Local.Waiting(text(), false);
                 case SCORES -> new Local.GenerationNews.PromptScored(list(this::logprobs));
                 case PIECE ->

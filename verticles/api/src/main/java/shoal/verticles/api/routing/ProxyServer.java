@@ -216,7 +216,10 @@ public final class ProxyServer {
         private void start(@Nullable CommandBus coordinator, Local.Job job) {
             if (!gone) {
                 attempt = own.start(coordinator, job.by(user(stream.peer(), job.user())), news -> {
-                    stream.send(ProxyMessages.write(news));
+                    if (!(news instanceof Local.GenerationNews.Reading)
+                            || stream.peer().has(Feature.READING)) {
+                        stream.send(ProxyMessages.write(news));
+                    }
                     if (OwnCoordinator.isLast(news)) {
                         stream.end();
                     }

@@ -1,6 +1,8 @@
 package shoal.verticles.cli.machine;
 
 import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -48,6 +50,24 @@ public final class PsCommand extends ModelsCommand {
                     .forEach(model -> Terminal.printWrapped(
                             environment,
                             ErrorLine.printable(model.path("reason").asString() + ".")));
+            for (JsonNode model : all) {
+                if (model.path("requests").asInt() > 0) {
+                    tellPrompts(swarm, model.path("name").asString());
+                }
+            }
+        }
+    }
+
+    private void tellPrompts(SwarmModels swarm, String model) throws InterruptedException {
+        try {
+            for (JsonNode prompt : swarm.page()
+                    .get("nodes?model=" + URLEncoder.encode(model, StandardCharsets.UTF_8))
+                    .path("prompts")) {
+                Terminal.printWrapped(
+                        environment,
+                        ErrorLine.printable(model + " is " + prompt.path("text").asString("") + "."));
+            }
+        } catch (IOException _) { // No coordinator answers yet, and the table says so.
         }
     }
 

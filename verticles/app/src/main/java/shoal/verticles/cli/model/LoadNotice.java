@@ -59,15 +59,14 @@ final class LoadNotice implements AutoCloseable {
         }
     }
 
-    /** Shows what an answer that has begun waits for. */
+    /** Shows what the stream waits for, which is newer than anything about the load. */
     synchronized void awaits(String reason) {
-        if (ended) {
-            if (isInLine && TerminalSize.isTerminal(environment)) {
-                environment.out().println();
-                isInLine = false;
-            }
-            show(reason);
+        ended = true;
+        if (isInLine && TerminalSize.isTerminal(environment)) {
+            environment.out().println();
+            isInLine = false;
         }
+        show(reason);
     }
 
     private void show(String reason) {

@@ -273,13 +273,13 @@ final class ImaginedSwarm {
         paging.values().stream()
                 .filter(node -> node.limitBytes() > 0)
                 .forEach(node -> ExpertSlots.requireRoom(experts, node.limitBytes()));
-        Fitting.Fit fit = new Fitting(
-                        List.of(new Fitting.Cut(parts, question)),
-                        cut -> experts.isEmpty()
-                                ? null
-                                : new MixturePlanner(cut.question(), new MixturePlanner.Mixture(experts, parts), paging)
-                                        .choose("auto", null))
-                .place();
+        var fitting = new Fitting(
+                List.of(new Fitting.Cut(parts, question)),
+                cut -> experts.isEmpty()
+                        ? null
+                        : new MixturePlanner(cut.question(), new MixturePlanner.Mixture(experts, parts), paging)
+                                .choose("auto", null));
+        Fitting.Fit fit = length == 0 ? fitting.roomy(fitting.place()) : fitting.place();
         if (fit.context() < length) {
             throw new PlacementPlanner.NoPlacementException(String.format(
                     Locale.ROOT,

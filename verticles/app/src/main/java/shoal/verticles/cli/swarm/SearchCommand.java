@@ -62,17 +62,19 @@ public final class SearchCommand implements Callable<Integer> {
         var rows = new ArrayList<List<String>>();
         for (Catalogue.Entry entry : found) {
             Forecast forecast = swarm.forecast(ModelNeeds.of(entry));
+            int context = forecast.fits() ? swarm.longestContext(entry) : 0;
             models.addObject()
                     .put("name", entry.name())
                     .put("source", entry.address())
                     .put("size", entry.size())
                     .put("licence", entry.licence())
                     .put("embeds", entry.embeds())
+                    .put("longest_context", context == 0 ? null : Integer.valueOf(context))
                     .setAll(forecast.toJson());
             rows.add(List.of(
                     "  " + entry.name(),
                     String.format(Locale.ROOT, "%7s", ByteSize.text(entry.size())),
-                    forecast.where(),
+                    forecast.where() + (context < 1024 ? "" : ", context " + context / 1024 + "k"),
                     entry.embeds() ? "for embeddings" : forecast.speed()));
         }
         environment.println(json ? report.putPOJO("absent", swarm.absent()).toString() : Columns.of(rows));

@@ -83,6 +83,10 @@ final class StatusText {
                 + (model.path("ready").asBoolean()
                         ? "ready" + (requests == 0 ? "" : ", " + requests + (requests == 1 ? " request" : " requests"))
                         : model.path("reason").asString("") + remedy(model)));
+        for (JsonNode prompt : model.path("prompts")) {
+            head += "\n  "
+                    + ErrorLine.printable(prompt.path("text").asString("")).replace("; ", "\n  ");
+        }
         if (model.has("coordinator")) {
             head += "\n" + ErrorLine.printable("  coordinated by " + name(model.path("coordinator")));
         }

@@ -87,6 +87,9 @@ public final class Placer {
     /** As {@link Addresses#DISK_LIMITS}. Workers read it. */
     private volatile Map<NodeId, List<LayerRange>> diskLimits = Map.of();
 
+    private volatile int longestContext;
+    private Map<NodeId, Long> reviewed = Map.of();
+
     /** @param neededContext as {@link Coordinator#neededContext} */
     public Placer(
             Vertx vertx,
@@ -249,30 +252,17 @@ public final class Placer {
         List<Fitting.Cut> cuts = (wish.keep() && model.isUnsplit()
                         ? Stream.of(model.shardParts(), model.finestParts())
                         : Stream.of(model.finestParts()))
-                .map(parts -> new Fitting.Cut(
-                        parts,
-                        new PlacementPlanner.Question(
-                                parts.stream()
-                                        .map(LayerWeights.Part::memoryBytes)
-                                        .toList(),
-                                candidates(model, parts, nodes),
-                                endpoint.nodeId(),
-                                links,
-                                wish.sequences(),
-                                wish.keep(),
-                                costs(model, parts, wish.positions()),
-                                allowed(
-                                        model,
-                                        parts.stream()
-                                                .map(LayerWeights.Part::layers)
-                                                .toList()))))
+                .map(parts -> cutOf(model, parts, nodes, links, wish))
                 .toList();
         Map<NodeId, Result.Paging> paging = new HashMap<>();
         nodes.stream().filter(node -> node.paging() != null).forEach(node -> paging.put(node.node(), node.paging()));
+        // A node that has all experts in memory does not begin to page them for a long request.
+        boolean needsLayers =
+                wish.positions() > MemoryAccount.USUAL_CONTEXT && longestContext > MemoryAccount.USUAL_CONTEXT;
         try {
             var fitting = new Fitting(
                     cuts,
-                    cut -> model.experts().isEmpty()
+                    cut -> model.experts().isEmpty() || needsLayers
                             ? null
                             : new MixturePlanner(
                                             cut.question(),
@@ -280,6 +270,13 @@ public final class Placer {
                                             paging)
                                     .choose(profile.coordinator().placeBy(), trunk));
             Fitting.Fit fit = wish.isFirst() ? fitting.placeFirst() : fitting.place();
+            // A failover must not wait for more than it needs, and nodes divide their spare memory among their models
+            // anyway.
+            if (!wish.keep()
+                    && profile.compute().contextLength() == 0
+                    && nodes.stream().allMatch(node -> memoryFor(model, node) == node.memoryBytes())) {
+                fit = fitting.roomy(fit);
+            }
             PlacementPlanner.Question asked = fit.cut().question();
             return cut(
                     model,
@@ -290,6 +287,57 @@ public final class Placer {
         } catch (PlacementPlanner.NoPlacementException refusal) {
             throw explained(model, nodes, refusal);
         }
+    }
+
+    private Fitting.Cut cutOf(
+            Model model, List<LayerWeights.Part> parts, List<Result.Capabilities> nodes, LinkTimes links, Wish wish) {
+        return new Fitting.Cut(
+                parts,
+                new PlacementPlanner.Question(
+                        parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
+                        candidates(model, parts, nodes),
+                        endpoint.nodeId(),
+                        links,
+                        wish.sequences(),
+                        wish.keep(),
+                        costs(model, parts, wish.positions()),
+                        allowed(
+                                model,
+                                parts.stream().map(LayerWeights.Part::layers).toList())));
+    }
+
+    /** The longest context that the nodes hold with all experts in memory; 0 while that is not known. */
+    public int longestContext() {
+        return longestContext;
+    }
+
+    /** Computes {@link #longestContext} anew if the nodes' memory has changed. */
+    public void reviewContext(Model model, Collection<Result.Capabilities> working) {
+        List<Result.Capabilities> nodes = List.copyOf(working);
+        Map<NodeId, Long> memory =
+                nodes.stream().collect(Collectors.toMap(Result.Capabilities::node, node -> memoryFor(model, node)));
+        if (memory.equals(reviewed)) {
+            return;
+        }
+        reviewed = memory;
+        boolean mustPage = model.isMixture()
+                && (profile.coordinator().placeBy().equals("experts")
+                        || nodes.stream()
+                                .anyMatch(node ->
+                                        node.paging() != null && node.paging().limitBytes() > 0));
+        vertx.executeBlocking(
+                        () -> nodes.size() < 2 || mustPage
+                                ? 0
+                                : Fitting.dense(List.of(cutOf(
+                                                model,
+                                                model.finestParts(),
+                                                nodes,
+                                                LinkTimes.LOCAL,
+                                                new Wish(1, 0, false, false, false))))
+                                        .longestContext(model.contextLength(
+                                                profile.compute().contextLength())),
+                        false)
+                .onSuccess(positions -> longestContext = reviewed == memory ? positions : longestContext);
     }
 
     /** @param positions that running answers need, if that is more than the profile's context */

@@ -1,16 +1,20 @@
 package shoal.verticles.coordinator.prefixes;
 
 import io.vertx.core.Future;
+import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.kernel.SumOrder;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
+import shoal.codec.wire.Provenance;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.Peers;
@@ -33,24 +37,36 @@ public final class DiskPrefixes {
     }
 
     /** It never fails. A person gets what their own requests have left, or else a prefix that was made for all. */
-    public Future<EngineInput> restore(EngineEffect.RestorePrefix wish) {
+    public Future<EngineInput.Restored> restore(EngineEffect.RestorePrefix wish) {
         EngineEffect.Prefix prefix = wish.prefix();
         PipelinePrefixes stages = stagesOf(prefix);
         return subject(prefix, prefix.scope())
-                .compose(own -> stages.restore(own, false, prefix.session(), wish.least(), wish.leastLent()))
-                .compose(found -> found > 0 || prefix.scope().isEmpty()
+                .compose(own -> stages.restore(inEachOrder(own), false, wish))
+                .compose(found -> found.positions() > 0 || prefix.scope().isEmpty()
                         ? Future.succeededFuture(found)
-                        : subject(prefix, "")
-                                .compose(common ->
-                                        stages.restore(common, true, prefix.session(), wish.least(), wish.leastLent())))
+                        : subject(prefix, "").compose(common -> stages.restore(List.of(common), true, wish)))
                 .onFailure(failure -> LOG.info("a kept prefix is not used: {}", failure.getMessage()))
-                .otherwise(-1)
-                .map(positions -> new EngineInput.Restored(prefix.engine(), prefix.session(), positions));
+                .otherwise(new EngineInput.Restored(prefix.engine(), prefix.session(), -1));
     }
 
-    public void keep(EngineEffect.Prefix prefix) {
+    /** A conversation that was inexact already goes on with any kernels, and inexact kernels go on with what CPUs have read. */
+    private static List<PrefixMessage.Subject> inEachOrder(PrefixMessage.Subject own) {
+        return Stream.of(Provenance.of(own.order()).exact() ? own.order() : SumOrder.NAME, Provenance.ANY_INEXACT)
+                .map(order -> new PrefixMessage.Subject(own.model(), order, own.pages()))
+                .toList();
+    }
+
+    public Future<EngineInput> copy(EngineEffect.CopyPages wish) {
+        if (last != null) {
+            last.pagesTravel();
+        }
+        return new PageOrders(peers, wish).carryOut();
+    }
+
+    public void keep(EngineEffect.KeepPrefix wish) {
+        EngineEffect.Prefix prefix = wish.prefix();
         PipelinePrefixes stages = stagesOf(prefix);
-        subject(prefix, prefix.scope()).onSuccess(subject -> stages.keep(subject, prefix.session()));
+        subject(prefix, prefix.scope()).onSuccess(subject -> stages.keep(subject, prefix.session(), wish.mirrors()));
     }
 
     public void purge() {

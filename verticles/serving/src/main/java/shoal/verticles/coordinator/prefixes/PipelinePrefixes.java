@@ -6,9 +6,12 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -16,6 +19,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.prefix.Coverage;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
@@ -26,7 +31,16 @@ import shoal.verticles.peer.Peers;
 
 /** Asks the nodes about kept prefixes for the stages of one pipeline. A node is lent only the layers that it computes there. */
 final class PipelinePrefixes {
+    private static final Logger LOG = LoggerFactory.getLogger(PipelinePrefixes.class);
     private static final int MOST_ASKED = 64;
+    private static final int MOST_QUEUED = 64;
+
+    /** The answer and its KV backups need the link first. */
+    private static final long MIRROR_DELAY_MILLIS = 10_000;
+
+    /** So does a prompt that is read together, for so many such delays. */
+    private static final int MOST_DELAYS = 3;
+
     private static final Duration STAGE_FINDS = Duration.ofSeconds(10);
 
     /** A node that computes nothing may be asleep, and every long prompt waits for this. */
@@ -42,6 +56,10 @@ final class PipelinePrefixes {
 
     /** The cache type of all stages, once they have told the same. Otherwise their states would be labelled wrongly. */
     private @Nullable String cache;
+
+    private Future<?> mirroring = Future.succeededFuture();
+    private int queued;
+    private long pagesNanos = System.nanoTime();
 
     private record Answer(NodeId node, PrefixMessage.Found found) {}
 
@@ -60,34 +78,53 @@ final class PipelinePrefixes {
     /**
      * Has all stages open a session with the longest kept beginning of a prompt. After a failure some of them may have it.
      *
+     * @param subjects the prompt in each order that would do, the preferred one first
      * @param onlyMade whether what other requests have left must not be found
-     * @param least a shorter beginning is of no use
-     * @param leastLent files travel only for so many tokens more than the stages' own disks have
-     * @return its length, or 0 if nothing was done
      */
-    Future<Integer> restore(PrefixMessage.Subject subject, boolean onlyMade, long session, int least, int leastLent) {
-        return (onlyMade ? findMade(subject) : find(subject)).compose(answers -> {
-            var layers =
-                    new LayerRange(0, pipeline.hops().getLast().shard().layers().last());
-            List<PrefixChoice.Source<NodeId>> own = ownLayers(answers);
-            var all = new ArrayList<>(own);
-            for (Answer answer : answers) {
-                if (profile.coordinator().trusts(answer.node())) {
-                    answer.found().coverages().forEach(each -> all.add(new PrefixChoice.Source<>(answer.node(), each)));
-                }
-            }
-            int near = PrefixChoice.longest(own, layers, subject.pages().positions());
-            int far = PrefixChoice.longest(all, layers, subject.pages().positions());
-            int length = far - near >= leastLent || near < least ? far : near;
-            if (length < least) {
-                return Future.succeededFuture(0);
+    Future<EngineInput.Restored> restore(
+            List<PrefixMessage.Subject> subjects, boolean onlyMade, EngineEffect.RestorePrefix wish) {
+        long session = wish.prefix().session();
+        List<Future<Choice>> choices = subjects.stream()
+                .map(subject ->
+                        (onlyMade ? findMade(subject) : find(subject)).map(answers -> choose(subject, answers, wish)))
+                .toList();
+        return Future.all(choices).compose(_ -> {
+            Choice best = choices.stream()
+                    .map(Future::result)
+                    .reduce((one, other) -> other.length() >= one.length() + wish.leastLent() ? other : one)
+                    .orElseThrow();
+            if (best.length() < wish.least()) {
+                return Future.succeededFuture(new EngineInput.Restored(number, session, 0));
             }
             return Future.join(IntStream.range(0, pipeline.hops().size())
-                            .mapToObj(stage ->
-                                    restore(subject.upTo(length), new PrefixMessage.Place(number, stage, session), all))
+                            .mapToObj(stage -> restore(
+                                    best.subject().upTo(best.length()),
+                                    new PrefixMessage.Place(number, stage, session),
+                                    best.sources()))
                             .toList())
-                    .map(length);
+                    .map(new EngineInput.Restored(
+                            number,
+                            session,
+                            best.length(),
+                            !best.subject().order().equals(wish.prefix().order())));
         });
+    }
+
+    private record Choice(PrefixMessage.Subject subject, int length, List<PrefixChoice.Source<NodeId>> sources) {}
+
+    private Choice choose(PrefixMessage.Subject subject, List<Answer> answers, EngineEffect.RestorePrefix wish) {
+        var layers =
+                new LayerRange(0, pipeline.hops().getLast().shard().layers().last());
+        List<PrefixChoice.Source<NodeId>> own = ownLayers(answers);
+        var all = new ArrayList<>(own);
+        for (Answer answer : answers) {
+            if (profile.coordinator().trusts(answer.node())) {
+                answer.found().coverages().forEach(each -> all.add(new PrefixChoice.Source<>(answer.node(), each)));
+            }
+        }
+        int near = PrefixChoice.longest(own, layers, subject.pages().positions());
+        int far = PrefixChoice.longest(all, layers, subject.pages().positions());
+        return new Choice(subject, far - near >= wish.leastLent() || near < wish.least() ? far : near, all);
     }
 
     /** What each stage's node has of that stage's layers. Nothing else is believed of a node that may not see tokens. */
@@ -185,11 +222,7 @@ final class PipelinePrefixes {
                                 .toList())
                 .compose(_ -> ask(
                         node, new PrefixMessage.Restore(subject, place, loans), PrefixMessage.Done.class, FILE_WORK))
-                .onComplete(_ -> loans.forEach(loan -> ask(
-                        loan.lender(),
-                        new PrefixMessage.Return(loan.piecesRoot()),
-                        PrefixMessage.Done.class,
-                        STAGE_FINDS)));
+                .onComplete(_ -> loans.forEach(this::endLoan));
     }
 
     static void purge(Peers peers, Hash256 model) {
@@ -205,13 +238,67 @@ final class PipelinePrefixes {
     }
 
     /** Each node logs it if it cannot. */
-    void keep(PrefixMessage.Subject subject, long session) {
+    void keep(PrefixMessage.Subject subject, long session, List<@Nullable NodeId> mirrors) {
         (cache == null ? find(subject) : Future.succeededFuture()).onSuccess(_ -> {
             for (int stage = 0; cache != null && stage < pipeline.hops().size(); stage++) {
                 var keep = new PrefixMessage.Keep(subject, new PrefixMessage.Place(number, stage, session));
-                ask(pipeline.hops().get(stage).node().id(), keep, PrefixMessage.Done.class, FILE_WORK);
+                Pipeline.Hop hop = pipeline.hops().get(stage);
+                Future<?> kept = ask(hop.node().id(), keep, PrefixMessage.Done.class, FILE_WORK);
+                if (mirrors.get(stage) instanceof NodeId mirror
+                        && profile.coordinator().trusts(hop.node().id())) {
+                    kept.onSuccess(_ -> later(MOST_DELAYS, () -> queueMirroring(subject, hop, mirror)));
+                }
             }
         });
+    }
+
+    void pagesTravel() {
+        pagesNanos = System.nanoTime();
+    }
+
+    private void later(int mostDelays, Runnable task) {
+        peers.vertx().setTimer(MIRROR_DELAY_MILLIS, _ -> {
+            if (mostDelays > 1
+                    && System.nanoTime() - pagesNanos < TimeUnit.MILLISECONDS.toNanos(MIRROR_DELAY_MILLIS / 2)) {
+                later(mostDelays - 1, task);
+            } else {
+                task.run();
+            }
+        });
+    }
+
+    /** One file travels at a time, so that each continues the last. What is skipped goes with the conversation's next turn. */
+    private void queueMirroring(PrefixMessage.Subject subject, Pipeline.Hop from, NodeId to) {
+        if (queued < MOST_QUEUED) {
+            queued++;
+            mirroring = mirroring
+                    .transform(_ -> mirror(subject, from, to))
+                    .onFailure(failure -> LOG.debug("a kept prefix has no second copy: {}", failure.getMessage()))
+                    .onComplete(_ -> queued--);
+        }
+    }
+
+    private Future<?> mirror(PrefixMessage.Subject subject, Pipeline.Hop from, NodeId to) {
+        LayerRange layers = from.shard().layers();
+        NodeId lender = from.node().id();
+        return ask(to, new PrefixMessage.Lacks(subject, layers), PrefixMessage.Held.class, STAGE_FINDS)
+                .compose(held -> ask(
+                        lender,
+                        new PrefixMessage.LendRest(subject, layers, held.positions()),
+                        PrefixMessage.class,
+                        FILE_WORK))
+                .compose(answer -> answer instanceof PrefixMessage.Lent(PrefixMessage.Loan loan)
+                        ? ask(
+                                        to,
+                                        new PrefixMessage.Mirror(subject, layers, loan.from(lender)),
+                                        PrefixMessage.Done.class,
+                                        FILE_WORK)
+                                .onComplete(_ -> endLoan(loan.from(lender)))
+                        : Future.succeededFuture());
+    }
+
+    private void endLoan(PrefixMessage.Loan loan) {
+        ask(loan.lender(), new PrefixMessage.Return(loan.piecesRoot()), PrefixMessage.Done.class, STAGE_FINDS);
     }
 
     private <A extends PrefixMessage> Future<A> ask(

@@ -1,5 +1,6 @@
 package shoal.verticles.coordinator.requests;
 
+import io.vertx.core.Future;
 import java.security.SecureRandom;
 import java.util.HashMap;
 import java.util.List;
@@ -45,7 +46,8 @@ public final class EngineDriver {
     private record Submitted(
             Request request,
             Consumer<RequestEvent> listener,
-            @Nullable GenerationTrace trace) {}
+            @Nullable GenerationTrace trace,
+            RequestLine line) {}
 
     public EngineDriver(
             CoordinatorDriver driver,
@@ -84,7 +86,7 @@ public final class EngineDriver {
         GenerationTrace trace = origin == null || !tracer.isOn()
                 ? null
                 : GenerationTrace.begin(tracer, origin, driver, request, stages);
-        submitted.put(request.id(), new Submitted(request, listener, trace));
+        submitted.put(request.id(), new Submitted(request, listener, trace, new RequestLine(request)));
         driver.feed(new EngineInput.Submit(request));
     }
 
@@ -96,13 +98,19 @@ public final class EngineDriver {
         switch (effect) {
             case EngineEffect.Send wish -> stages.send(wish);
             case EngineEffect.Tell(long request, RequestEvent event) -> tell(request, event);
-            case EngineEffect.Join wish -> stages.join(wish, () -> audits.joined(wish.engine(), wish.pipeline()));
+            case EngineEffect.Join wish ->
+                stages.join(
+                        wish,
+                        () -> wish.tasks().getFirst().section()
+                                ? Future.succeededFuture()
+                                : audits.joined(wish.engine(), wish.pipeline()));
             case EngineEffect.CloseStage wish -> stages.close(wish);
             case EngineEffect.Draft question ->
                 drafts.ask(question, driver.knownModel().tokenizer(), proposals -> answer(question, proposals));
             case EngineEffect.Experts(Frame.ExpertReport report) -> prediction.hear(report);
             case EngineEffect.RestorePrefix wish -> prefixes.restore(wish).onSuccess(driver::feed);
-            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix) -> prefixes.keep(prefix);
+            case EngineEffect.KeepPrefix wish -> prefixes.keep(wish);
+            case EngineEffect.CopyPages wish -> prefixes.copy(wish).onSuccess(driver::feed);
             case EngineEffect.PurgePrefixes() -> prefixes.purge();
             case EngineEffect.BeginAudit wish -> audits.begin(wish);
             case EngineEffect.Check wish -> audits.check(wish);
@@ -129,8 +137,13 @@ public final class EngineDriver {
             of.trace().hear(event);
         }
         prediction.hear(of.request(), event);
+        of.line().hear(event);
         of.listener().accept(event);
-        if (event instanceof RequestEvent.End) {
+        if (event instanceof RequestEvent.End end) {
+            LOG.info(
+                    "a request for {}: {}",
+                    driver.knownModel().name(),
+                    of.line().text(end));
             submitted.remove(id);
         }
     }

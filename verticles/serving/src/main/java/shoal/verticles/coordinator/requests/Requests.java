@@ -11,10 +11,14 @@ import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.CommandException;
 import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.Scheduler;
 import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
@@ -38,6 +42,11 @@ import shoal.verticles.driver.UserTurns;
 
 /** Takes the jobs of the HTTP APIs: it turns conversations, images and texts to embed into requests of tokens. One event loop. */
 public final class Requests {
+    private static final Logger LOG = LoggerFactory.getLogger(Requests.class);
+
+    /** A prompt that is read sooner needs no word. */
+    private static final long WORD_MILLIS = 1500;
+
     private final Vertx vertx;
     private final Profile profile;
     private final CommandBus bus;
@@ -153,6 +162,11 @@ public final class Requests {
                                 clock));
             }
             if (prompt.size() >= context) {
+                LOG.info(
+                        "a request for {}: {} prompt tokens are refused, since the context is {}",
+                        model.name(),
+                        prompt.size(),
+                        context);
                 return Future.succeededFuture(new Local.PromptTooLong(prompt.size(), context));
             }
             var accepted = new Local.GenerationAccepted(
@@ -220,10 +234,13 @@ public final class Requests {
         }
         long id = response.request();
         running.put(job.id(), new Running(id, response));
+        long words = vertx.setPeriodic(WORD_MILLIS, _ -> tellProgress(job, id));
+        logMiss(job, prepared.prompt());
         engine.submit(
                 prepared.request(id, job, response.limit(maxTokens), images, progress), prepared.origin(job), event -> {
                     response.accept(event);
                     if (event instanceof RequestEvent.End) {
+                        vertx.cancelTimer(words);
                         running.remove(job.id());
                         if (held != null) {
                             held.release().run();
@@ -245,6 +262,38 @@ public final class Requests {
                                 : new EngineInput.Abort(id, ErrorCode.LOST, String.valueOf(failure.getMessage()))));
         // It is accepted once its images are decoded, so that its client is kept alive while the projector runs.
         return held.decoded().compose(_ -> admission);
+    }
+
+    private void tellProgress(Local.StartGeneration job, long request) {
+        if (driver.engine() instanceof Engine leading) {
+            leading.prompts().stream()
+                    .filter(prompt -> prompt.request() == request)
+                    .forEach(prompt ->
+                            bus.tell(Addresses.generation(job.id()), new Local.GenerationNews.Reading(prompt.text())));
+        }
+    }
+
+    private void logMiss(Local.StartGeneration job, List<Integer> prompt) {
+        if (driver.engine() instanceof Engine leading
+                && leading.load().scheduler().divergence(job.user(), prompt) instanceof Scheduler.Divergence miss) {
+            Model model = driver.knownModel();
+            vertx.executeBlocking(
+                            () -> job.prompt() instanceof Local.Prompt.Chat chat
+                                    ? ", in or before message "
+                                            + (1
+                                                    + new Turns(chat.messages())
+                                                            .firstBeyond(
+                                                                    model.text(prompt.subList(0, miss.position()))))
+                                            + " of " + chat.messages().size()
+                                    : "",
+                            false)
+                    .onSuccess(where -> LOG.info(
+                            "a prompt of {} tokens differs from a cached one of {} at token {}{}",
+                            prompt.size(),
+                            miss.earlierTokens(),
+                            miss.position(),
+                            where));
+        }
     }
 
     private Journal.@Nullable Answer inJournal(String id, String user) {

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -75,6 +76,27 @@ final class Turns {
                 .filter(at -> at >= cut || at == question || is(at, "system") || is(at, "developer"))
                 .mapToObj(chat.messages()::get)
                 .toList());
+    }
+
+    /** The first message whose text does not end within this beginning of the rendered prompt, or else the last one. */
+    int firstBeyond(String rendered) {
+        int from = 0;
+        for (int at = 0; at < messages.size(); at++) {
+            Object content = field(messages.get(at), "content");
+            String text = Objects.toString(
+                            content instanceof List<?> parts && !parts.isEmpty()
+                                    ? field(parts.getLast(), "text")
+                                    : content,
+                            "")
+                    .strip();
+            int found = rendered.indexOf(text, from);
+            if (found >= 0) {
+                from = found + text.length();
+            } else if (rendered.length() - from < text.length() || !is(at, "assistant") && !is(at, "tool")) {
+                return at; // Templates rewrite answers and results, so those may be missing.
+            }
+        }
+        return messages.size() - 1;
     }
 
     private boolean is(int at, String role) {

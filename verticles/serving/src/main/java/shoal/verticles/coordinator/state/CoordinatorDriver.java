@@ -156,11 +156,10 @@ public final class CoordinatorDriver {
                         held);
     }
 
-    /** The shortest context among the model's, this machine's and the stages'. */
+    /** The shortest context among the model's, this machine's and that of the roomiest placement. */
     public int contextLength(Profile profile) {
-        Engine engine = engine();
         return Math.min(
-                engine == null ? Integer.MAX_VALUE : engine.contextLength(),
+                machine == null ? Integer.MAX_VALUE : machine.contextLength(),
                 knownModel().contextLength(profile.compute().contextLength()));
     }
 }

@@ -56,7 +56,8 @@ public record Reports(
                 state != null && state.upkeep().waitsForNodes(),
                 audits.state(),
                 groups.get(),
-                driver.engine() != null);
+                driver.engine() != null,
+                driver.engine() instanceof Engine engine ? engine.prompts() : List.of());
     }
 
     private Local.Duty duty() {

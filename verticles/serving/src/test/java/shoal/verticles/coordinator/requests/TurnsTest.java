@@ -95,4 +95,13 @@ class TurnsTest {
         assertEquals(3002, turns.firstCut(cut -> measured.incrementAndGet() > 0 && cut > 3000));
         assertEquals(11, measured.get());
     }
+
+    @Test
+    void aMissIsFoundInItsMessage() {
+        var turns = new Turns(chat(List.of("system text", "user one", "answer one", "user two"))
+                .messages());
+        assertEquals(0, turns.firstBeyond("<s>system t"));
+        assertEquals(2, turns.firstBeyond("<s>system text<u>user one<a>ans"));
+        assertEquals(3, turns.firstBeyond("<s>system text<u>user one<a>rewritten<u>user t"));
+    }
 }

@@ -1,0 +1,583 @@
+package shoal.codec.serving;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.prefix.PageHashes;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Slice;
+
+/**
+ * Has the spares read a long prompt together with the stages (ADR 68). They form a second pipeline of {@link Sections}, whose KV pages are
+ * copied into the answering stages as they come. The prompt stays the {@link Scheduler}'s, which only pauses it. So whatever fails here,
+ * the stages go on from the last copied page.
+ */
+final class SharedPrefill {
+    private static final int PAGE = PageHashes.PAGE_POSITIONS;
+
+    /** A shorter or quicker prompt is read before a second pipeline has filled. */
+    private static final int LEAST_TOKENS = 256;
+
+    private static final double LEAST_MICROS = 1_500_000;
+
+    /** A cut must promise less than this share of the present time, since measurements are noisy. */
+    private static final double WORTH = 0.94;
+
+    /** The cut is weighed again after so many tokens, because deeper ones take longer and the links do not. */
+    private static final int REVIEW_TOKENS = 512;
+
+    /** The stages go on alone once nothing has come for this multiple of the expected time. */
+    private static final int PATIENCE = 3;
+
+    private static final long LEAST_PATIENCE_NANOS = Duration.ofSeconds(1).toNanos();
+
+    /** Sections may be silent for so long while no prompt depends on them. A node that fails is left out as long. */
+    private static final long SETBACK_NANOS = Duration.ofSeconds(60).toNanos();
+
+    private static final long IDLE_NANOS = Duration.ofMinutes(10).toNanos();
+
+    private enum Phase {
+        /** The stages read alone, if there is a prompt. */
+        ALONE,
+        /** The stages still do, while the sections open and get the pages so far. That measures their links. */
+        PREPARING,
+        /** The prompt is paused, and the sections get its last pages. */
+        SEEDING,
+        READING
+    }
+
+    private final long number;
+    private final long engine;
+    private final Stages answering;
+    private final Scheduler scheduler;
+    private final Surroundings world;
+    private final Consumer<Scheduler.Input> scheduling;
+    private final Consumer<EngineEffect> out;
+    private final PrefillSpeeds speeds = new PrefillSpeeds();
+
+    /** Until when each of these nodes is left out. */
+    private final Map<NodeId, Long> barred = new HashMap<>();
+
+    /** Where the sections keep snapshots that are still to be copied. */
+    private final TreeSet<Integer> stops = new TreeSet<>();
+
+    private final Set<NodeId> everUsed = new HashSet<>();
+    private Phase phase = Phase.ALONE;
+    private Epoch epoch = Epoch.FIRST;
+    private @Nullable Sections sections;
+    private EngineEffect.@Nullable CopyPages copy;
+    private Scheduler.@Nullable Chunk measured;
+    private LayerHolders holders = LayerHolders.NONE;
+    private long session;
+
+    /** The stages read the prompt only up to here. */
+    private int bound = Integer.MAX_VALUE;
+
+    private int reviewAt;
+    private int briefUntil;
+    private int read;
+    private int end;
+    private int chunk;
+    private boolean linkSlows;
+    private long deadlineNanos = Long.MAX_VALUE;
+    private long advancedNanos;
+    private long nowNanos;
+
+    SharedPrefill(
+            long engine,
+            Stages answering,
+            Scheduler scheduler,
+            Surroundings world,
+            Consumer<Scheduler.Input> scheduling,
+            Consumer<EngineEffect> out) {
+        number = ~engine;
+        this.engine = engine;
+        this.answering = answering;
+        this.scheduler = scheduler;
+        this.world = world;
+        this.scheduling = scheduling;
+        this.out = out;
+        scheduler.pausingPrompts(asked -> asked == session ? bound : Integer.MAX_VALUE);
+    }
+
+    /** Names the sections' pipeline in frames. */
+    long number() {
+        return number;
+    }
+
+    boolean hasRunOn(NodeId node) {
+        return everUsed.contains(node);
+    }
+
+    long deadlineNanos() {
+        return deadlineNanos;
+    }
+
+    /** The pipeline that reads this session now. */
+    Pipeline readersOf(long asked) {
+        return asked == session && isPaused() && sections != null ? sections.stages.pipeline() : answering.pipeline();
+    }
+
+    /** Whether this session would be read much faster over better links. */
+    boolean isSlowedByLink(long asked) {
+        return asked == session && linkSlows;
+    }
+
+    private boolean isPaused() {
+        return phase == Phase.SEEDING || phase == Phase.READING;
+    }
+
+    /** Call it before the scheduler gets a request. With spares at hand, its first chunk is only long enough to be timed. */
+    void expect(Scheduler.Request request) {
+        if ((sections != null || answering.haveSpares()) && scheduler.size() == 0 && phase == Phase.ALONE) {
+            int cached = scheduler.cachedFor(request);
+            if (request.tokens().size() - cached > LEAST_TOKENS) {
+                turnTo(request.session());
+                bound = cached + PrefillPlanner.LEAST_CHUNK;
+            }
+        }
+    }
+
+    private void turnTo(long next) {
+        session = next;
+        reviewAt = 0;
+        linkSlows = false;
+    }
+
+    /** Takes what concerns the sections' pipeline. */
+    void hear(EngineInput.Addressed input, long now) {
+        nowNanos = now;
+        if (!(sections instanceof Sections open)) {
+            return;
+        }
+        switch (input) {
+            case EngineInput.Joined joined when open.stages.isAt(joined.epoch()) -> joined(open, joined.stages());
+            case EngineInput.Unreachable gone when open.stages.isAt(gone.epoch()) -> fail(gone.why());
+            case EngineInput.Unsent unsent -> fail(unsent.message());
+            case EngineInput.PagesCopied done when done.wish() == copy -> copied(open, done);
+            case EngineInput.Heard(NodeId sender, Frame.StageFailed failure)
+            when open.stages.isAt(failure.epoch()) && open.stages.runOn(sender) -> fail(failure.message());
+            case EngineInput.Heard(NodeId sender, Frame.TokensSampled result)
+            when open.stages.runOn(sender) -> {
+                if (open.passed(result) instanceof Slice passed) {
+                    reviewAt = isTimed(open) ? reviewAt : 0;
+                    speeds.computed(open.stages.pipeline(), passed.tokenCount(), result.busyMicros(), now);
+                    read = passed.end();
+                    advancedNanos = now;
+                }
+            }
+            default -> {}
+        }
+    }
+
+    private void joined(Sections open, List<Result.TaskAccepted> accepted) {
+        List<NodeId> unfit = open.all()
+                .filter(stage -> !accepted.get(stage).open()
+                        || !accepted.get(stage).order().equals(answering.order()))
+                .mapToObj(open::node)
+                .toList();
+        unfit.forEach(node -> barred.put(node, nowNanos + IDLE_NANOS));
+        if (unfit.isEmpty()) {
+            open.stages.joined(accepted, true);
+            everUsed.addAll(open.stages.pipeline().nodes());
+            advancedNanos = nowNanos;
+        } else {
+            close();
+        }
+    }
+
+    private void copied(Sections open, EngineInput.PagesCopied done) {
+        EngineEffect.CopyPages wish = done.wish();
+        boolean seeds = wish.goesToSections();
+        copy = null;
+        advancedNanos = nowNanos;
+        // The transfers have shared the air, or the answering node's cable.
+        done.bytesPerSecond()
+                .forEach((node, rate) ->
+                        speeds.carried(node, rate / 1e6 * done.bytesPerSecond().size(), nowNanos));
+        if (!done.failure().isEmpty()) {
+            if (phase != Phase.ALONE) {
+                fail(done.failure());
+            } else if (seeds) {
+                close();
+            }
+        } else if (seeds) {
+            wish.targets().forEach(target -> open.holds(target.stage(), wish.to()));
+        } else if (phase == Phase.READING) {
+            stops.headSet(wish.to(), true).clear();
+            bound = wish.to();
+            scheduling.accept(new Scheduler.Input.ReadElsewhere(session, wish.from(), wish.to()));
+        }
+    }
+
+    /** A node is gone. That explains a failure for which all were left out. */
+    void lost(NodeId node, long now) {
+        if (barred.containsKey(node) || sections != null && sections.stages.runOn(node)) {
+            barred.clear();
+            barred.put(node, now + SETBACK_NANOS);
+            close();
+        }
+    }
+
+    private void fail(String why) {
+        if (sections instanceof Sections open) {
+            out.accept(new EngineEffect.Note(false, "the stages read prompts without their spares for now: " + why));
+            open.all().forEach(stage -> barred.put(open.node(stage), nowNanos + SETBACK_NANOS));
+            close();
+        }
+    }
+
+    /** Closes the sections, and leaves the prompt to the stages. */
+    void close() {
+        if (sections != null) {
+            sections.stages.close();
+        }
+        sections = null;
+        copy = null;
+        phase = Phase.ALONE;
+        reviewAt = 0;
+        deadlineNanos = Long.MAX_VALUE;
+    }
+
+    /**
+     * Does what is due. Call it after each of the engine's inputs.
+     *
+     * @param mayShare whether other nodes than its stages may compute a session
+     */
+    void advance(LongPredicate mayShare, long now) {
+        nowNanos = now;
+        if (now >= deadlineNanos && advancedNanos != now) {
+            timeOut();
+        }
+        long wanted = phase == Phase.ALONE ? scheduler.loneSession() : session;
+        Scheduler.Prompt prompt = mayShare.test(wanted) ? scheduler.prompt(wanted) : null;
+        int before = bound;
+        if (prompt == null
+                || prompt.computed() < bound
+                        && (phase == Phase.READING || phase == Phase.SEEDING && prompt.isAtRest())) {
+            phase = Phase.ALONE; // It has ended, or was preempted.
+        } else {
+            advance(prompt);
+        }
+        if (phase == Phase.PREPARING
+                && prompt != null
+                && prompt.computed()
+                        < briefUntil) { // Each step of the preparation waits for the chunk that a stage is computing.
+            bound = Math.max(
+                    prompt.dispatched(),
+                    prompt.computed()
+                            + PrefillPlanner.LEAST_CHUNK
+                                    * answering.pipeline().hops().size());
+        } else if (!isPaused() && (prompt == null || prompt.isAtRest())) {
+            bound = Integer.MAX_VALUE;
+        }
+        if (sections instanceof Sections open) {
+            if (phase == Phase.ALONE && isQuiet(open)) {
+                open.releaseLocal();
+            }
+            advancedNanos = phase != Phase.ALONE && isQuiet(open) ? now : advancedNanos;
+            deadlineNanos = advancedNanos + patienceNanos(open);
+        }
+        if (bound > before) {
+            scheduling.accept(new Scheduler.Input.Tick());
+        }
+    }
+
+    private boolean isQuiet(Sections open) {
+        return open.stages.areJoined() && open.inFlight() == 0 && copy == null;
+    }
+
+    private long patienceNanos(Sections open) {
+        if (isQuiet(open)) {
+            return IDLE_NANOS;
+        }
+        if (!isPaused()) {
+            return SETBACK_NANOS;
+        }
+        double micros = planner().tokenMicros(open.cut) * open.cut.size() * chunk(open)
+                + (copy == null ? 0 : planner().copyMicros(open.cut, copy.to() - copy.from()));
+        return LEAST_PATIENCE_NANOS + (long) (PATIENCE * 1000 * micros);
+    }
+
+    /** What is late may still come, and then tells which node or link is slow. */
+    private void timeOut() {
+        if (sections != null && isQuiet(sections)) {
+            close();
+        } else if (isPaused()) {
+            phase = Phase.ALONE;
+        } else {
+            fail("a node has not answered");
+        }
+    }
+
+    private void advance(Scheduler.Prompt prompt) {
+        if (prompt.request().session() != session) {
+            turnTo(prompt.request().session());
+        }
+        if (prompt.lastChunk() instanceof Scheduler.Chunk last && last != measured) {
+            measured = last;
+            speeds.computed(answering.pipeline(), last.tokens(), last.busyMicros(), nowNanos);
+        }
+        if (phase != Phase.READING && scheduler.loneSession() != session) {
+            phase = Phase.ALONE;
+        } else if (phase == Phase.ALONE
+                && prompt.lastChunk() != null
+                && prompt.computed() >= reviewAt
+                && (sections == null || isQuiet(sections))) {
+            choose(prompt);
+        }
+        if (phase == Phase.PREPARING && sections != null && isQuiet(sections)) {
+            prepare(sections, prompt);
+        }
+        if (phase == Phase.SEEDING
+                && sections != null
+                && isQuiet(sections)
+                && prompt.isAtRest()
+                && prompt.computed() == bound) {
+            seed(sections, prompt);
+        }
+        if (phase == Phase.READING && sections != null) {
+            read(sections, prompt);
+        }
+    }
+
+    private PrefillPlanner planner() {
+        return new PrefillPlanner(answering.pipeline(), holders, speeds, Float.BYTES * world.rowWidth(1));
+    }
+
+    /** The stages read the last page themselves, which gives the first token and the prompt's last snapshot. */
+    private static int lastPage(Scheduler.Prompt prompt) {
+        return (prompt.request().tokens().size() / PAGE - 1) * PAGE;
+    }
+
+    /** The present cut, unless another is clearly better from this position on. Empty if the stages should read alone. */
+    private List<PrefillPlanner.Section> bestCut(Scheduler.Prompt prompt, int from) {
+        reviewAt = from + REVIEW_TOKENS;
+        barred.values().removeIf(until -> nowNanos >= until);
+        LayerHolders all = world.holders(answering.pipeline());
+        holders = new LayerHolders(
+                all.holders().stream()
+                        .filter(each -> !barred.containsKey(each.node().id()))
+                        .toList(),
+                all.positionBytes(),
+                all.snapshotBytes(),
+                all.bound());
+        Set<NodeId> able = all.holders().stream().map(each -> each.node().id()).collect(Collectors.toSet());
+        if (!able.containsAll(answering.pipeline().nodes())) {
+            return List.of();
+        }
+        speeds.estimate(all.holders(), answering.pipeline().node(0), nowNanos);
+        PrefillPlanner planner = planner();
+        int tokens = lastPage(prompt) - from;
+        List<PrefillPlanner.Section> best = List.of();
+        double least = planner.aloneMicros() * tokens;
+        if (sections instanceof Sections open
+                && able.containsAll(open.stages.pipeline().nodes())) {
+            double present = phase == Phase.READING
+                    ? planner.tokenMicros(open.cut) * tokens
+                    : planner.micros(open.cut, Math.max(0, from - open.heldRemotely()), tokens);
+            if (present < (phase == Phase.READING ? 1 : WORTH) * least) {
+                best = open.cut;
+                least = present;
+            }
+        }
+        List<PrefillPlanner.Section> other = planner.plan(from, from + tokens);
+        // Between two machines, noise alone would move a layer back and forth.
+        best = !other.isEmpty()
+                        && planner.micros(other, from, tokens) < (best.size() == 2 ? WORTH * WORTH : WORTH) * least
+                ? other
+                : best;
+        linkSlows = planner.isSlowedByLink(best, tokens);
+        return best;
+    }
+
+    private void choose(Scheduler.Prompt prompt) {
+        int tokens = lastPage(prompt) - prompt.dispatched();
+        if (tokens < LEAST_TOKENS || planner().aloneMicros() * tokens < LEAST_MICROS) {
+            return;
+        }
+        if (sections != null) {
+            sections.turnTo(prompt);
+        }
+        List<PrefillPlanner.Section> cut = bestCut(prompt, prompt.dispatched());
+        end = Math.min(
+                lastPage(prompt),
+                (int) Math.min(
+                                Integer.MAX_VALUE,
+                                prompt.sparePositions() / planner().doubledShare(cut))
+                        / PAGE
+                        * PAGE);
+        if (cut.isEmpty() || end - prompt.dispatched() < LEAST_TOKENS) {
+            return;
+        }
+        if (sections == null || !sections.cut.equals(cut)) {
+            close();
+            epoch = epoch.next();
+            sections =
+                    new Sections(number, world.nextId(), epoch, cut, answering.pipeline(), answering.sections(number));
+            sections.turnTo(prompt);
+        }
+        phase = Phase.PREPARING;
+        briefUntil = prompt.dispatched() + REVIEW_TOKENS;
+        advancedNanos = nowNanos;
+    }
+
+    private void prepare(Sections open, Scheduler.Prompt prompt) {
+        int from = Math.ceilDiv(prompt.dispatched(), PAGE) * PAGE;
+        int samples = open.remote()
+                .map(stage -> speeds.linkSamples(open.node(stage)))
+                .min()
+                .orElse(Integer.MAX_VALUE);
+        end = Math.min(end, open.stages.contextLength() / PAGE * PAGE);
+        boolean pays = bestCut(prompt, from).equals(open.cut);
+        if (end - from < LEAST_TOKENS || !pays && samples >= PrefillSpeeds.LINK_SAMPLES) {
+            phase = Phase.ALONE;
+            reviewAt = pays ? reviewAt : 0;
+        } else if (pays
+                && samples > 0
+                && prompt.computed() - open.heldRemotely()
+                        <= Math.max(REVIEW_TOKENS, planner().step())) {
+            phase = Phase.SEEDING;
+            bound = from;
+            chunk = PrefillPlanner.chunk(open.cut, end - from);
+            scheduling.accept(
+                    new Scheduler.Input.MakeRoom((int) (end * planner().doubledShare(open.cut))));
+        } else {
+            // The last page is left for SEEDING, since a state travels only with pages.
+            int most = (prompt.computed() / PAGE - 1) * PAGE;
+            sendPages(
+                    open,
+                    open.remote(),
+                    samples == 0 ? Math.min(most, open.heldRemotely() + LEAST_TOKENS) : most,
+                    false);
+        }
+    }
+
+    private void seed(Sections open, Scheduler.Prompt prompt) {
+        sendPages(open, open.all(), bound, prompt.hasStates());
+        if (copy == null) {
+            phase = Phase.READING;
+            read = bound;
+            stops.clear();
+            out.accept(new EngineEffect.Note(
+                    false, "a prompt is read together from token " + bound + ", in " + open.stages.pipeline()));
+        }
+    }
+
+    /** Copies one step of the stages' pages to those of these sections that hold the least. */
+    private void sendPages(Sections open, IntStream some, int most, boolean withState) {
+        List<Integer> lacking =
+                some.filter(stage -> open.held(stage) < most).boxed().toList();
+        if (!lacking.isEmpty()) {
+            int from = lacking.stream().mapToInt(open::held).min().orElseThrow();
+            int to = Math.min(most, from + planner().step());
+            copy(
+                    stagesOfPrompt(),
+                    lacking.stream()
+                            .filter(stage -> open.held(stage) == from)
+                            .map(open::place)
+                            .toList(),
+                    from,
+                    to,
+                    withState && to == most ? List.of(to) : List.of());
+        }
+    }
+
+    private List<EngineEffect.StageSession> stagesOfPrompt() {
+        List<Pipeline.Hop> hops = answering.pipeline().hops();
+        return IntStream.range(0, hops.size())
+                .mapToObj(stage -> new EngineEffect.StageSession(
+                        hops.get(stage).node(), hops.get(stage).shard().layers(), engine, stage, session))
+                .toList();
+    }
+
+    private void copy(
+            List<EngineEffect.StageSession> sources,
+            List<EngineEffect.StageSession> targets,
+            int from,
+            int to,
+            List<Integer> snapshots) {
+        copy = new EngineEffect.CopyPages(number, sources, targets, from, to, snapshots);
+        out.accept(copy);
+    }
+
+    /** A node's first chunk also pays for cold code and memory. */
+    private boolean isTimed(Sections open) {
+        return open.all().allMatch(stage -> speeds.chunks(open.node(stage)) > 2);
+    }
+
+    /** Chunks are short until each node has shown its speed. */
+    private int chunk(Sections open) {
+        return isTimed(open) ? chunk : PrefillPlanner.LEAST_CHUNK;
+    }
+
+    private void read(Sections open, Scheduler.Prompt prompt) {
+        int sent = open.held(0);
+        // Other requests keep their turns and their bounds only under the scheduler.
+        if (sent < end
+                && (scheduler.loneSession() != session
+                        || isTimed(open)
+                                && sent >= reviewAt
+                                && !bestCut(prompt, sent).equals(open.cut))) {
+            end = sent;
+            stops.add(end);
+            reviewAt = 0;
+        }
+        if (bound == end) {
+            phase = Phase.ALONE;
+            return;
+        }
+        sendChunks(open, prompt);
+        Integer to = prompt.hasStates()
+                ? stops.higher(bound)
+                : Integer.valueOf(Math.min(read, bound + planner().step()));
+        if (copy == null && to != null && to > bound && to <= read) {
+            copy(
+                    open.all().mapToObj(open::place).toList(),
+                    stagesOfPrompt(),
+                    bound,
+                    to,
+                    prompt.hasStates()
+                            ? Stream.concat(prompt.snapshots().stream(), Stream.of(bound, to))
+                                    .distinct()
+                                    .toList()
+                            : List.of());
+        }
+    }
+
+    /** A state can be copied only where the sections have kept a snapshot, and they keep two at most. */
+    private void sendChunks(Sections open, Scheduler.Prompt prompt) {
+        while (open.held(0) < end && open.inFlight() <= open.cut.size() && stops.size() < 2) {
+            int sent = open.held(0);
+            int stop = !prompt.hasStates()
+                    ? end
+                    : prompt.landmarks().stream()
+                            .filter(at -> at > sent)
+                            .reduce(
+                                    Math.min(
+                                            end,
+                                            (sent / planner().step() + 1)
+                                                    * planner().step()),
+                                    Math::min);
+            int to = Math.min(stop, sent + chunk(open));
+            if (prompt.hasStates() && to == stop) {
+                stops.add(stop);
+            }
+            open.read(to, List.copyOf(stops));
+        }
+    }
+}
