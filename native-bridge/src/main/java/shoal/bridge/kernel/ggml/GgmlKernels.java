@@ -13,6 +13,7 @@ import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.pipeline.MemoryAccount;
 
 /** The kernels of one of ggml's devices. Once it has failed, ggml's CPU back end stands in for it. */
 public final class GgmlKernels implements Kernels {
@@ -172,7 +173,8 @@ public final class GgmlKernels implements Kernels {
 
     @Override
     public int layersThatFit(StageProgram program, DeviceMemory following) {
-        return call((device, _) -> new MemoryPlan(program, device.shares.measure()).layersThatFit(following.bytes()));
+        return call((device, _) -> new MemoryPlan(program, device.shares.measure(), MemoryAccount.USUAL_CONTEXT)
+                .layersThatFit(following.bytes()));
     }
 
     @Override

@@ -190,7 +190,8 @@ public final class GgmlStage implements CompiledStage {
         for (Pass pass : passes.of(
                 shared,
                 Pass.begin(shared, isSparse),
-                token -> wholeTexts || (ahead.isPresent() && ahead.get().integer(shared, token.row(), 0) > 0))) {
+                token -> wholeTexts || (ahead.isPresent() && ahead.get().integer(shared, token.row(), 0) > 0),
+                buffers instanceof StageBuffers planned ? planned.passTokens() : Passes.USUAL_TOKENS)) {
             MemorySegment output = shared.output().asSlice(written);
             perform(place -> {
                 if (losses == before) {

@@ -9,15 +9,15 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.ProgramCut;
 import shoal.bridge.kernel.StageProgram;
-import shoal.codec.pipeline.MemoryAccount;
 
-/** Shares a device's memory: first go the buffers of a pass, then each layer with a usual context, and the routed experts last. */
+/** Shares a device's memory: first go the buffers of a pass, then each layer with its cache, and the routed experts last. */
 final class MemoryPlan {
 
     private static final int SNAPSHOTS = 8;
 
     private final StageProgram program;
     private final long room;
+    private final long positions;
 
     /**
      * What a program has on the device.
@@ -26,24 +26,36 @@ final class MemoryPlan {
      * @param operations of those, counted through the body and the head
      * @param expertsOnHost of those, layer by layer
      * @param fixedBytes of weights and buffers
-     * @param cacheBytes for a usual context
+     * @param cacheBytes for the planned context
+     * @param passTokens the most that the buffers are planned for
      */
     record Share(
-            int layers, int operations, List<List<PreparedWeights>> expertsOnHost, long fixedBytes, long cacheBytes) {
-        static final Share NONE = new Share(0, 0, List.of(), 0, 0);
+            int layers,
+            int operations,
+            List<List<PreparedWeights>> expertsOnHost,
+            long fixedBytes,
+            long cacheBytes,
+            int passTokens) {
+        static final Share NONE = new Share(0, 0, List.of(), 0, 0, Passes.USUAL_TOKENS);
 
         long bytes() {
             return fixedBytes + cacheBytes;
         }
     }
 
-    MemoryPlan(StageProgram program, long deviceRoom) {
+    /** @param positions that the cache must hold before any expert gets room */
+    MemoryPlan(StageProgram program, long deviceRoom, long positions) {
+        this.positions = positions;
         this.program = program;
         room = deviceRoom - workspace(program);
     }
 
     /** An estimate. A long prompt's experts are copied to the device, two stacks at a time. */
     private static long workspace(StageProgram program) {
+        return workspace(program, Passes.USUAL_TOKENS);
+    }
+
+    private static long workspace(StageProgram program, int tokens) {
         long logits = program.givesLogits() ? program.output().width() : 0;
         long inner = 0;
         long stack = 0;
@@ -65,9 +77,8 @@ final class MemoryPlan {
                     experts(op).stream().mapToLong(MemoryPlan::bytes).max().orElse(0));
         }
         return Float.BYTES
-                        * (Passes.MOST_TOKENS * (program.valuesPerToken() - logits + inner)
-                                + 2 * Passes.MOST_LOGIT_ROWS * logits)
-                + 2L * Short.BYTES * Passes.MOST_MASK_VALUES
+                        * (tokens * (program.valuesPerToken() - logits + inner) + 2 * Passes.MOST_LOGIT_ROWS * logits)
+                + 2L * Short.BYTES * tokens * Passes.MASK_VALUES_A_TOKEN
                 + 2 * stack;
     }
 
@@ -97,8 +108,7 @@ final class MemoryPlan {
 
     private long cacheBytes(int layers) {
         CacheShape cache = program.cache().slice(0, layers);
-        return (long) (StageCache.GROWTH * MemoryAccount.USUAL_CONTEXT * cache.bytesPerPosition())
-                + SNAPSHOTS * cache.snapshotBytes();
+        return (long) (StageCache.GROWTH * positions * cache.bytesPerPosition()) + SNAPSHOTS * cache.snapshotBytes();
     }
 
     private long trunk(ProgramCut cut, int layers) {
@@ -121,7 +131,8 @@ final class MemoryPlan {
             return Share.NONE;
         }
         var cut = new ProgramCut(program);
-        long taken = trunk(cut, layers);
+        int tokens = passTokens(cut, layers);
+        long taken = trunk(cut, layers) + workspace(program, tokens) - workspace(program);
         List<List<PreparedWeights>> onHost = new ArrayList<>();
         for (Op op : program.body().subList(0, cut.start(layers))) {
             long bytes = experts(op).stream().mapToLong(MemoryPlan::bytes).sum();
@@ -137,7 +148,26 @@ final class MemoryPlan {
                         + (layers == program.cache().layers() ? program.head().size() : 0),
                 onHost,
                 workspace(program) + taken - cacheBytes(layers),
-                cacheBytes(layers));
+                cacheBytes(layers),
+                tokens);
+    }
+
+    /** Experts that stay on the host cross the bus once a pass, so longer passes get up to a third of what the others would take. */
+    private int passTokens(ProgramCut cut, int layers) {
+        long left = room - trunk(cut, layers);
+        int tokens = Passes.USUAL_TOKENS;
+        while (expertBytes(cut, layers) > left
+                && tokens < Passes.MOST_TOKENS
+                && workspace(program, 2 * tokens) - workspace(program) <= left / 3) {
+            tokens *= 2;
+        }
+        return tokens;
+    }
+
+    /** What the cache of all layers can take once every expert has left. */
+    long mostCacheBytes() {
+        int layers = program.cache().layers();
+        return Math.max(0, room - trunk(new ProgramCut(program), layers) + cacheBytes(layers));
     }
 
     private static List<PreparedWeights> experts(Op any) {

@@ -15,9 +15,10 @@ import shoal.bridge.kernel.StageProgram;
 
 /** Cuts batches into passes, so that buffers stay small and no launch nears the two seconds after which Windows resets a driver. */
 final class Passes {
-    static final int MOST_TOKENS = 512;
+    static final int USUAL_TOKENS = 512;
+    static final int MOST_TOKENS = 4096;
     static final int MOST_LOGIT_ROWS = 64;
-    static final int MOST_MASK_VALUES = 8 << 20;
+    static final long MASK_VALUES_A_TOKEN = 16_384;
 
     /** Each adds nodes to every recurrent layer. */
     static final int MOST_RUNS = 16;
@@ -49,12 +50,13 @@ final class Passes {
     }
 
     /** @param seesNext whether a token attends to the one after it, which must then be in its pass */
-    List<Pass> of(StageBatch batch, List<Pass.Token> tokens, Predicate<Pass.Token> seesNext) {
+    List<Pass> of(StageBatch batch, List<Pass.Token> tokens, Predicate<Pass.Token> seesNext, int mostTokens) {
         long cells = Math.max(
                 Pass.cells(tokens, CachePart.Pool.PAGES).count(),
                 Pass.cells(tokens, CachePart.Pool.WINDOW).count());
         long byTime = (long) (launchFlops / Math.max(2 * largestMatrix, 4 * widestQueries * cells));
-        int most = Integer.highestOneBit(Math.clamp(Math.min(byTime, MOST_MASK_VALUES / cells), 1, MOST_TOKENS));
+        int most = Integer.highestOneBit(
+                Math.clamp(Math.min(byTime, mostTokens * MASK_VALUES_A_TOKEN / cells), 1, mostTokens));
         List<Pass> passes = new ArrayList<>();
         List<Integer> wanted = new ArrayList<>();
         int first = 0;

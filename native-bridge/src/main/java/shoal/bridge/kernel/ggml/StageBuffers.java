@@ -10,10 +10,12 @@ import java.util.SequencedMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToIntFunction;
 import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.pipeline.MemoryAccount;
 
 /** What a stage keeps on its back ends: weights, cache and graphs. Only the {@link GgmlThread} calls it. */
 final class StageBuffers implements AutoCloseable {
@@ -32,13 +34,16 @@ final class StageBuffers implements AutoCloseable {
     private final Backend device;
 
     /** What it has of the device when it is alone there. */
-    private final MemoryPlan.Share whole;
+    private MemoryPlan.Share whole;
+
+    /** The positions that the shares leave room for. */
+    private long positions = MemoryAccount.USUAL_CONTEXT;
 
     private final long capacity;
     private final Map<PreparedWeights, Boolean> staysOnHost = new HashMap<>();
     private final StageCache cache;
     private final SequencedMap<Pass.Shape, StageGraph> graphs = new LinkedHashMap<>();
-    private MemoryPlan.Share share;
+    private volatile MemoryPlan.Share share;
     private StageWeights weights;
     private StageWeights hostWeights;
 
@@ -49,6 +54,7 @@ final class StageBuffers implements AutoCloseable {
     private volatile boolean displaced;
     private boolean banished;
     private long batches;
+    private long reviewedPositions = positions;
     private boolean spilled;
     private int graphsBuilt;
 
@@ -59,7 +65,8 @@ final class StageBuffers implements AutoCloseable {
         this.host = host;
         cache = new StageCache(program.cache(), this::dropGraphs);
         capacity = device.shares.measure();
-        whole = new MemoryPlan(program, capacity).share(program.cache().layers());
+        whole = new MemoryPlan(program, capacity, positions)
+                .share(program.cache().layers());
         weights = emptyWeights(device);
         hostWeights = emptyWeights(host);
         offeredBytes = device.shares.roomBeside(this);
@@ -77,7 +84,7 @@ final class StageBuffers implements AutoCloseable {
     }
 
     private MemoryPlan.Share shareOf(long room) {
-        var plan = new MemoryPlan(program, room);
+        var plan = new MemoryPlan(program, room, positions);
         return isEnough(room) ? whole : plan.share(plan.layersThatFit(0));
     }
 
@@ -92,7 +99,7 @@ final class StageBuffers implements AutoCloseable {
 
     /** The most cache that fits when it is alone. */
     long cacheRoom() {
-        return (long) (Math.max(0, capacity - whole.fixedBytes()) / StageCache.GROWTH);
+        return (long) (new MemoryPlan(program, capacity, positions).mostCacheBytes() / StageCache.GROWTH);
     }
 
     /**
@@ -249,7 +256,27 @@ final class StageBuffers implements AutoCloseable {
     }
 
     void grow(ToIntFunction<CachePart.Pool> needed) {
+        long wanted = (long) needed.applyAsInt(CachePart.Pool.PAGES) * CacheShape.PAGE_POSITIONS;
+        if (wanted > reviewedPositions && !banished && share.equals(whole)) {
+            reviewedPositions = 2 * wanted;
+            sendExpertsAway(reviewedPositions);
+        }
         cache.grow(needed, this::placeFor);
+    }
+
+    /** Attention on the CPU costs a token more than experts there do. The weights are loaded anew for this, so the room doubles each time. */
+    private void sendExpertsAway(long forPositions) {
+        MemoryPlan.Share next = new MemoryPlan(program, capacity, forPositions).share(whole.layers());
+        if (next.expertsOnHost().size() > whole.expertsOnHost().size()) {
+            positions = forPositions;
+            whole = next;
+            move(next);
+        }
+    }
+
+    /** Any thread may ask. */
+    int passTokens() {
+        return share.passTokens();
     }
 
     private Backend placeFor(int layer, long bytes) {

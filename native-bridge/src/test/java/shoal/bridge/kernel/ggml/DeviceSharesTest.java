@@ -21,6 +21,7 @@ import shoal.bridge.kernel.SplitKernels;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
+import shoal.codec.pipeline.MemoryAccount;
 
 /** Stages share the memory of devices, and move between them and the CPU in the middle of a sequence. */
 @Tag("deep")
@@ -46,7 +47,7 @@ public class DeviceSharesTest {
     }
 
     private static long bytes(Stage stage, int layers) {
-        return new MemoryPlan(((GgmlStage) stage.compiled()).program, Long.MAX_VALUE)
+        return new MemoryPlan(((GgmlStage) stage.compiled()).program, Long.MAX_VALUE, MemoryAccount.USUAL_CONTEXT)
                 .share(layers)
                 .bytes();
     }
@@ -137,6 +138,32 @@ public class DeviceSharesTest {
                         shared::placement);
                 assertArrayEquals(step(alone, alone.openSequence()), step(shared, shared.openSequence()));
             }
+        }
+    }
+
+    /** The device holds the mixture and the usual context, and then many sequences fill its cache. */
+    @Test
+    void expertsGiveWayToTheCache() throws IOException {
+        try (ModelFile file = GgmlStageTest.file("arch/qwen3moe");
+                Kernels roomy = GgmlBuilds.TWIN.open(Long.MAX_VALUE);
+                Stage alone = GgmlStageTest.open(file, roomy);
+                Kernels kernels =
+                        GgmlBuilds.TWIN.open(bytes(alone, alone.config().layers()));
+                Stage stage = GgmlStageTest.open(file, kernels)) {
+            SequenceMemory reference = alone.openSequence();
+            var answer = new Answer(
+                    stage,
+                    stage.openSequence(),
+                    Stream.generate(() -> step(alone, reference)).limit(4).toList(),
+                    1e-3f);
+            answer.goOn(2);
+            assertEquals("", stage.placement());
+            assertTrue(stage.compiled().mostPositions() > MemoryAccount.USUAL_CONTEXT);
+            for (int page = 0; page < MemoryAccount.USUAL_CONTEXT / CacheShape.PAGE_POSITIONS; page++) {
+                step(stage, stage.openSequence());
+            }
+            assertTrue(stage.placement().startsWith("the experts of"), stage.placement());
+            answer.goOn(2);
         }
     }
 }

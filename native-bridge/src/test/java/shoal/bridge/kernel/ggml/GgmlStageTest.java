@@ -119,7 +119,7 @@ class GgmlStageTest {
                     MemorySegment.NULL);
             double attention = 4.0 * stage.config().heads() * stage.config().headSize() * Pass.CELL_STEP;
             List<Pass> passes = new Passes(((GgmlStage) stage.compiled()).program, 40 * attention)
-                    .of(batch, Pass.begin(batch, false), _ -> false);
+                    .of(batch, Pass.begin(batch, false), _ -> false, Passes.USUAL_TOKENS);
             assertEquals(
                     List.of(32, 32, 6),
                     passes.stream().map(pass -> pass.tokens().size()).toList());
