@@ -20,6 +20,7 @@ import shoal.bench.race.TransferCommand;
 import shoal.bench.scale.ClusterCommand;
 import shoal.bench.scale.DhtCommand;
 import shoal.bench.scale.SwarmCommand;
+import shoal.bench.serving.AgentCommand;
 import shoal.bench.serving.DailyCommand;
 import shoal.bench.serving.HomeCommand;
 import shoal.bench.serving.LoadsCommand;
@@ -48,6 +49,7 @@ import shoal.verticles.environment.Environment;
             ClusterCommand.class,
             DhtCommand.class,
             DailyCommand.class,
+            AgentCommand.class,
             LoadsCommand.class,
             HomeCommand.class,
             ServingCommand.class
