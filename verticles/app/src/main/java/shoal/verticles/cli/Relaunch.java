@@ -154,6 +154,7 @@ public final class Relaunch {
             "list",
             "ps",
             "stop",
+            "launch",
             "show",
             "cp",
             "ls",

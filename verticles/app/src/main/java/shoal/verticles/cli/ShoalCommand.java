@@ -24,6 +24,7 @@ import shoal.verticles.cli.files.TrackerCommand;
 import shoal.verticles.cli.files.VerifyFileCommand;
 import shoal.verticles.cli.machine.CpCommand;
 import shoal.verticles.cli.machine.CreateCommand;
+import shoal.verticles.cli.machine.LaunchCommand;
 import shoal.verticles.cli.machine.ListCommand;
 import shoal.verticles.cli.machine.PsCommand;
 import shoal.verticles.cli.machine.PullCommand;
@@ -100,6 +101,7 @@ final class ShoalCommand implements Runnable {
                     List.of(
                             entry("pull", PullCommand.class),
                             entry("list", ListCommand.class),
+                            entry("launch", LaunchCommand.class),
                             entry("ps", PsCommand.class),
                             entry("show", ShowCommand.class),
                             entry("stop", StopCommand.class),
@@ -197,6 +199,7 @@ final class ShoalCommand implements Runnable {
               shoal status        show the swarm's machines and what they do
               shoal down          end Shoal on this machine
 
+              shoal launch AGENT  start claude, codex, opencode, qwen or pi on the swarm
               shoal search        find models, and see which of them fit
               shoal pull MODEL    add a model to the swarm
               shoal list          list the swarm's models; ps lists the loaded ones

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import java.io.File;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -19,11 +20,11 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
-/** Published coding agents, unmodified, read a file and copy it by two tool calls. They have the settings of docs/use/CLIENTS.md. */
+/** Published coding agents, unmodified, read a file and copy it by two tool calls. Each is started by {@code shoal launch}. */
 final class AgentsIT {
     private static final Path SOURCES = ClientPrograms.SOURCES.resolve("agents");
     private static final String TASK = "Read note.txt, then copy it to copy.txt.";
@@ -32,7 +33,8 @@ final class AgentsIT {
     private static Path directory;
 
     private static Testbed testbed;
-    private static Run node;
+    private static Computer desk;
+    private static Computer laptop;
     private static Path executables;
     private static String url;
 
@@ -48,18 +50,10 @@ final class AgentsIT {
         deadEnd = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         deadEnd.start();
         executables = ClientPrograms.installNpm(SOURCES);
-        Path seeds = ScriptedModel.writeInto(directory.resolve("seeds"));
-        String bootstrap = testbed.on("rendezvous")
-                .role("rendezvous", "--port", "0", "--seed-dir", seeds.toString())
-                .awaitReady()
-                .toString();
-        var coordinator = testbed.on("coordinator")
-                .role("coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
-        for (int i = 0; i < 2; i++) {
-            node = testbed.on("node" + i).role("node", "--port", "0", "--bootstrap", bootstrap);
-        }
-        coordinator.awaitEvent("swarm_ready");
-        url = coordinator.awaitEvent("ready").path("api").asString().replace("/v1", "");
+        Path model = ScriptedModel.writeInto(directory.resolve("seeds")).resolve(ScriptedModel.NAME + ".gguf");
+        desk = testbed.on("desk").up(model.toString(), Checkout.SPLIT);
+        laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
+        url = desk.awaitLine("ready on ").page().toString();
     }
 
     @AfterAll
@@ -73,10 +67,6 @@ final class AgentsIT {
     @Tag("clients")
     void opencode() throws Exception {
         var variables = Map.of(
-                "SHOAL_URL",
-                url,
-                "OPENCODE_CONFIG",
-                SOURCES.resolve("opencode.json").toString(),
                 "OPENCODE_DISABLE_MODELS_FETCH",
                 "1",
                 "OPENCODE_DISABLE_DEFAULT_PLUGINS",
@@ -91,25 +81,21 @@ final class AgentsIT {
     @Tag("promise")
     void codexWhileANodeIsKilled() throws Exception {
         Files.writeString(Files.createDirectories(home.resolve(".codex")).resolve("config.toml"), """
-                model = "default"
-                model_provider = "shoal"
-                model_context_window = 65536
                 check_for_update_on_startup = false
                 analytics.enabled = false
                 features.plugins = false
 
                 [model_providers.shoal]
                 name = "Shoal"
-                base_url = "%s/v1"
                 request_max_retries = 0
                 stream_max_retries = 0
-                """.formatted(url));
+                """);
         try (var swarm = new Streams(url + "/v1", 1);
                 var background = Executors.newSingleThreadExecutor()) {
             var killed = background.submit(() -> {
                 JsonNode busy =
                         swarm.awaitSwarm(state -> state.path("generations").asInt() > 0);
-                node.kill();
+                laptop.crash();
                 return busy;
             });
             assertCached(
@@ -131,22 +117,10 @@ final class AgentsIT {
     @Tag("deep")
     @Tag("clients")
     void claudeCode() throws Exception {
-        var variables = Map.of(
-                "ANTHROPIC_BASE_URL",
-                url,
-                "ANTHROPIC_AUTH_TOKEN",
-                "unused",
-                "ANTHROPIC_MODEL",
-                "default",
-                "ANTHROPIC_DEFAULT_HAIKU_MODEL",
-                "default",
-                "CLAUDE_CODE_MAX_CONTEXT_TOKENS",
-                "65536",
-                "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC",
-                "1");
+
         assertCached(
                 "cache_read_input_tokens",
-                finishTask(variables, "claude", "-p", TASK, "--output-format", "json", "--allowedTools", "Bash"));
+                finishTask(Map.of(), "claude", "-p", TASK, "--output-format", "json", "--allowedTools", "Bash"));
     }
 
     @Test
@@ -155,15 +129,13 @@ final class AgentsIT {
     void qwenCode() throws Exception {
         Files.writeString(Files.createDirectories(home.resolve(".qwen")).resolve("settings.json"), """
                 {"privacy": {"usageStatisticsEnabled": false}, "general": {"enableAutoUpdate": false}}""");
-        var variables = Map.of("OPENAI_BASE_URL", url + "/v1", "OPENAI_API_KEY", "unused", "OPENAI_MODEL", "default");
+
         assertCached(
                 "cache_read_input_tokens",
                 finishTask(
-                        variables,
+                        Map.of(),
                         "qwen",
                         TASK,
-                        "--auth-type",
-                        "openai",
                         "--output-format",
                         "json",
                         "--approval-mode",
@@ -176,13 +148,15 @@ final class AgentsIT {
         Path project = Files.createDirectories(home.resolve("project"));
         Files.writeString(project.resolve("note.txt"), ScriptedModel.NOTE);
         Map<String, String> variables = new HashMap<>(settings);
+        variables.put("PATH", executables + File.pathSeparator + System.getenv("PATH"));
         if (!agent.equals("qwen")) { // Qwen Code ignores NO_PROXY.
             variables.put(
                     "HTTPS_PROXY", "http://127.0.0.1:" + deadEnd.getAddress().getPort());
             variables.put("NO_PROXY", "127.0.0.1");
         }
         List<String> command = Stream.concat(
-                        Stream.of(executables.resolve(agent).toString()), Stream.of(arguments))
+                        Checkout.command("launch", agent, "--store=" + desk.home.resolve(".shoal"), "--").stream(),
+                        Stream.of(arguments))
                 .toList();
 
         String output = ClientPrograms.run(home, project, variables, command);

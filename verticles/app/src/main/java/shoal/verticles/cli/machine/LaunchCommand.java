@@ -1,0 +1,132 @@
+package shoal.verticles.cli.machine;
+
+import java.io.File;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.verticles.config.TextFile;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
+
+/** Starts an installed coding agent on one of the swarm's models. */
+@Command(
+        name = "launch",
+        description = "Start a coding agent on the swarm, without changing its settings.",
+        mixinStandardHelpOptions = true)
+public final class LaunchCommand implements Callable<Integer> {
+    @Parameters(index = "0", paramLabel = "AGENT", description = "claude, codex, opencode, qwen or pi.")
+    private String name = "";
+
+    @Parameters(index = "1..*", paramLabel = "ARGUMENT", description = "For the agent; write -- before its options.")
+    private List<String> arguments = List.of();
+
+    @Option(
+            names = "--model",
+            paramLabel = "MODEL",
+            description = "Default: the largest that is trained for tools and has the room.")
+    private @Nullable String model;
+
+    @Mixin
+    private final SwarmStoreOption store;
+
+    private final Environment environment;
+
+    LaunchCommand(Environment environment) {
+        this.environment = environment;
+        store = new SwarmStoreOption(environment);
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        CodingAgent agent = Stream.of(CodingAgent.values())
+                .filter(each -> each.program().equalsIgnoreCase(name))
+                .findFirst()
+                .orElseThrow(() -> new IOException("'" + name + "' is no agent that Shoal can start. It knows "
+                        + Stream.of(CodingAgent.values())
+                                .map(CodingAgent::program)
+                                .collect(Collectors.joining(", ")) + "."));
+        File program = find(agent);
+        SwarmModels swarm = SwarmModels.starting(environment, store);
+        AgentModel chosen = model == null
+                ? AgentModel.choose(swarm, agent, store)
+                : AgentModel.load(swarm, swarm.obtain(model, store));
+        SwarmModels.note(
+                environment,
+                String.format(
+                        Locale.ROOT,
+                        "%s uses %s, with a context of %,d tokens%s. Its first prompt is long; shoal ps shows how far it is read.",
+                        agent.program(),
+                        chosen.name(),
+                        chosen.context(),
+                        chosen.context() < agent.leastContext ? ", which may be too short" : ""));
+        URI page = swarm.page().base();
+        String key = swarm.page().keyFile() instanceof Path file
+                ? TextFile.read(file).strip()
+                : "unused";
+        Path scratch = Files.createTempDirectory(environment.temporaryDirectory(), "shoal-launch-");
+        try {
+            return run(
+                    program,
+                    agent.start(
+                            new CodingAgent.Swarm(
+                                    page.getScheme() + "://" + page.getRawAuthority(),
+                                    key,
+                                    chosen.name(),
+                                    chosen.context()),
+                            scratch),
+                    page.getHost());
+        } finally {
+            Stream.ofNullable(scratch.toFile().listFiles()).flatMap(Stream::of).forEach(File::delete);
+            Files.deleteIfExists(scratch);
+        }
+    }
+
+    /** On Windows, npm puts a script for other shells beside the one that can be started. */
+    private File find(CodingAgent agent) throws IOException {
+        List<String> endings = File.separatorChar == '/' ? List.of("") : List.of(".exe", ".cmd");
+        return Stream.of(Variable.PATH.in(environment.variables()).split(File.pathSeparator, -1))
+                .filter(folder -> !folder.isEmpty())
+                .flatMap(folder -> endings.stream().map(ending -> new File(folder, agent.program() + ending)))
+                .filter(file -> file.isFile() && file.canExecute())
+                .findFirst()
+                .orElseThrow(() -> new IOException(
+                        agent.program() + " is not installed, or not on the PATH. Install it with: npm install -g "
+                                + agent.npmPackage));
+    }
+
+    private int run(File program, CodingAgent.Start start, String host) throws IOException, InterruptedException {
+        ProcessBuilder command = environment
+                .child(Stream.of(List.of(program.getPath()), start.options(), arguments)
+                        .flatMap(List::stream)
+                        .toList())
+                .inheritIO();
+        Map<String, String> variables = command.environment();
+        variables.putAll(start.variables());
+        // A proxy cannot reach this machine's loopback.
+        String direct = (variables.getOrDefault("no_proxy", variables.getOrDefault("NO_PROXY", "")) + "," + host)
+                .replaceFirst("^,", "");
+        if (!direct.startsWith("*,")) {
+            variables.putAll(Map.of("no_proxy", direct, "NO_PROXY", direct));
+        }
+        Process agent = command.start();
+        environment
+                .lifetime()
+                .onSignal(
+                        "INT",
+                        () -> {}); // The terminal sends Ctrl-C to the agent too, which may only interrupt a turn.
+        environment.lifetime().onSignal("TERM", agent::destroy);
+        return agent.waitFor();
+    }
+}

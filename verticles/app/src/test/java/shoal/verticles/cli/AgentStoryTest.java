@@ -1,0 +1,149 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
+import tools.jackson.databind.JsonNode;
+
+/** What a coding agent asks of two machines: long prompts that are read together and once, and room for them. */
+final class AgentStoryTest {
+    private Testbed testbed;
+
+    @BeforeEach
+    void begin(@TempDir Path directory) throws IOException {
+        testbed = Checkout.story(directory)
+                .withOptions(
+                        "--log-level=info",
+                        "--set=compute.threads=1",
+                        "--set=compute.givesWay=false",
+                        "--set=coordinator.groups=never");
+    }
+
+    @AfterEach
+    void end() {
+        testbed.close();
+    }
+
+    /** A tiny model reads any prompt before a second machine could help. */
+    private static String model(Computer desk, String like) {
+        desk.command("make-model", "--like", like, "--type", "Q8_0", "--out", "m.gguf");
+        return desk.home.resolve("m.gguf").toString();
+    }
+
+    private static String ask(Computer machine, int tokens, String more) {
+        return machine.request(
+                        "POST",
+                        "/v1/completions",
+                        "{\"model\": \"default\", \"temperature\": 0, \"max_tokens\": 4, \"logprobs\": 1, \"prompt\": "
+                                + new Random(1).ints(tokens, 300, 1000).boxed().toList() + more + "}")
+                .body();
+    }
+
+    private static JsonNode answer(Computer machine, int tokens) {
+        JsonNode answer = Checkout.JSON.readTree(ask(machine, tokens, ""));
+        assertTrue(answer.at("/choices/0/logprobs/token_logprobs/0").isNumber(), answer::toString);
+        return answer;
+    }
+
+    private static void assertCached(int least, JsonNode answer) {
+        assertTrue(answer.at("/usage/prompt_tokens_details/cached_tokens").asInt(0) >= least, answer::toString);
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("agent")
+    void twoMachinesReadAPromptOnceAndGiveTheBitsOfOne() throws Exception {
+        readTogether("qwen2-0.5b");
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("agent")
+    void aRecurrentStateTravelsWithThePages() throws Exception {
+        readTogether("qwen35-0.8b");
+    }
+
+    private void readTogether(String like) throws Exception {
+        var desk = testbed.on("desk");
+        String model = model(desk, like);
+        var alone = testbed.on("alone").up(model).awaitLine("ready on ");
+        List<JsonNode> expected = Stream.of(1500, 2100, 2120)
+                .map(tokens -> answer(alone, tokens).path("choices"))
+                .toList();
+        alone.crash();
+        var laptop = testbed.on("laptop")
+                .join(desk.up(model).awaitLine("ready on ").invitation())
+                .awaitLine("the whole model is here");
+        desk.awaitLog("stands by for layers");
+
+        String stream = ask(laptop, 1500, ", \"stream\": true");
+        assertTrue(stream.contains(" of 1,500 tokens, on desk and laptop"), stream + desk.said());
+        assertEquals(expected.get(0), answer(laptop, 1500).path("choices"));
+        assertEquals(expected.get(1), answer(laptop, 2100).path("choices"));
+        assertFalse(desk.machine().output().contains("without their spares"), desk::said);
+        desk.awaitLog("2100 prompt tokens (1488 cached)");
+
+        Testbed.await(
+                () -> Stream.of(desk, laptop)
+                        .anyMatch(each -> each.machine().output().contains("2096 tokens has its second copy")),
+                testbed::said);
+        desk.crash();
+        JsonNode next = answer(laptop, 2120);
+        assertCached(2048, next);
+        assertEquals(expected.get(2), next.path("choices"));
+    }
+
+    /** One machine holds 5,000 tokens beside the weights. */
+    @Test
+    @Tag("deep")
+    @Tag("agent")
+    void aLongerRequestPlacesTheLayersAnewAndKeepsItsCache() throws Exception {
+        var desk = testbed.on("desk");
+        String model = model(desk, "qwen2-0.5b");
+        testbed.withOptions("--set=compute.memoryBytes=" + (Files.size(Path.of(model)) + 5000L * 12_288));
+        desk.up(model).awaitLine("ready on ");
+        assertTrue(ask(desk, 6000, "").matches("(?s).*maximum context length is 5\\d{3} tokens.*another machine.*"));
+        answer(desk, 1500);
+        desk.command("stop", "m");
+        desk.awaitOutput("No model is loaded", "ps");
+        assertTrue(desk.command("show", "m").matches("(?s).*context +5\\d{3} tokens.*"));
+        answer(desk, 10);
+
+        testbed.on("laptop").join(desk.invitation());
+        desk.awaitOutput("32768 tokens", "show", "m");
+        assertCached(1488, answer(desk, 6000));
+    }
+
+    @Test
+    void launchNamesWhatIsMissing() throws Exception {
+        var desk = testbed.on("desk").up(Checkout.MODEL.toString()).awaitLine("ready on ");
+        desk.variable("PATH", desk.home.toString());
+        assertSays("It knows claude, codex", desk.attempt("launch", "emacs"));
+        assertSays("npm install -g @openai/codex", desk.attempt("launch", "codex"));
+        assertTrue(Files.writeString(desk.home.resolve("codex"), "#!/bin/sh\nexit 7\n")
+                .toFile()
+                .setExecutable(true));
+        assertSays("is not trained for tools. This one fits", desk.attempt("launch", "codex"));
+        assertEquals(
+                7, desk.attempt("launch", "codex", "--model", "stories-q8_0").awaitExit());
+    }
+
+    private static void assertSays(String words, Run command) {
+        assertTrue(command.output().replaceAll("\\s+", " ").contains(words), command::said);
+    }
+}
