@@ -130,6 +130,21 @@ final class AgentStoryTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("agent")
+    void aGroupAnswersWhatSectionsHaveRead() throws Exception {
+        var desk = testbed.on("desk");
+        String model = model(desk, "qwen2-0.5b");
+        JsonNode expected = answer(testbed.on("alone").up(model).awaitLine("ready on "), 1500)
+                .path("choices");
+        testbed.on("laptop")
+                .join(desk.up(model, "--set=coordinator.groups=always").invitation());
+        desk.awaitLog("stands by for layers").awaitOutput("helping", "status");
+        assertEquals(expected, answer(desk, 1500).path("choices"));
+        assertTrue(desk.machine().output().contains("is read together"), desk::said);
+    }
+
+    @Test
     void launchNamesWhatIsMissing() throws Exception {
         var desk = testbed.on("desk").up(Checkout.MODEL.toString()).awaitLine("ready on ");
         desk.variable("PATH", desk.home.toString());

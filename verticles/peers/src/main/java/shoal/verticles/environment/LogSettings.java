@@ -7,6 +7,9 @@ import org.jspecify.annotations.Nullable;
 
 /** How one command's log reads. Any thread may use it. */
 public final class LogSettings {
+    /** The logger of the line for each request. A log file has it by default, and a terminal does not. */
+    public static final String REQUESTS = "shoal.requests";
+
     private volatile @Nullable String askedLevel;
     private volatile UnaryOperator<String> spelling = UnaryOperator.identity();
     private volatile boolean isSilent;

@@ -31,6 +31,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.environment.LogSettings;
 import shoal.verticles.machine.HomeNetwork;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.Orders;
@@ -275,6 +276,9 @@ final class MachineOptions {
             return true;
         }
         Path folder = MachineStore.of(environment, store, command);
+        if (environment.log().askedLevel() == null) {
+            ConsoleLog.setLevel(environment, LogSettings.REQUESTS, "info");
+        }
         environment
                 .streams()
                 .redirect(

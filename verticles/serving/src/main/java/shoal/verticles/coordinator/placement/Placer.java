@@ -326,7 +326,7 @@ public final class Placer {
                                 .anyMatch(node ->
                                         node.paging() != null && node.paging().limitBytes() > 0));
         vertx.executeBlocking(
-                        () -> nodes.size() < 2 || mustPage
+                        () -> nodes.size() < 2 || mustPage || model.embedder() != null
                                 ? 0
                                 : Fitting.dense(List.of(cutOf(
                                                 model,

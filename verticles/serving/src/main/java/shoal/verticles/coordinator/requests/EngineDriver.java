@@ -27,11 +27,13 @@ import shoal.verticles.coordinator.model.DraftThread;
 import shoal.verticles.coordinator.nodes.StageStreams;
 import shoal.verticles.coordinator.prefixes.DiskPrefixes;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.environment.LogSettings;
 import shoal.verticles.trace.Tracer;
 
 /** Carries out what the {@link Engine} decides, and gives each request's events to whoever submitted it. One event loop. */
 public final class EngineDriver {
     private static final Logger LOG = LoggerFactory.getLogger(EngineDriver.class);
+    private static final Logger REQUESTS = LoggerFactory.getLogger(LogSettings.REQUESTS);
     private static final SecureRandom RANDOM = new SecureRandom();
 
     private final CoordinatorDriver driver;
@@ -140,7 +142,7 @@ public final class EngineDriver {
         of.line().hear(event);
         of.listener().accept(event);
         if (event instanceof RequestEvent.End end) {
-            LOG.info(
+            REQUESTS.info(
                     "a request for {}: {}",
                     driver.knownModel().name(),
                     of.line().text(end));

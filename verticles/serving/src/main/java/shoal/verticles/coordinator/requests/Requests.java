@@ -39,10 +39,11 @@ import shoal.verticles.coordinator.model.Embedder;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.driver.UserTurns;
+import shoal.verticles.environment.LogSettings;
 
 /** Takes the jobs of the HTTP APIs: it turns conversations, images and texts to embed into requests of tokens. One event loop. */
 public final class Requests {
-    private static final Logger LOG = LoggerFactory.getLogger(Requests.class);
+    private static final Logger LOG = LoggerFactory.getLogger(LogSettings.REQUESTS);
 
     /** A prompt that is read sooner needs no word. */
     private static final long WORD_MILLIS = 1500;
