@@ -327,9 +327,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 if (row.keepsPrefix
                         && prompt.computed() - row.onDisk >= PrefixRestores.LEAST_GAIN
                         && nowNanos - row.keptNanos >= KEEP_NANOS) {
-                    keep(
-                            row,
-                            Math.min(prompt.computed() + 1, row.request.prompt().size()));
+                    keep(row, Math.min(prompt.computed(), row.request.prompt().size()));
                 }
             }
         }
@@ -511,7 +509,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         row.keepsPrefix = false;
     }
 
-    /** Nothing checks what inexact helpers compute, so that stays in memory. */
+    /** Each stage writes as much of the prompt as it has. Nothing checks what inexact helpers compute, so that stays in memory. */
     private void keep(RequestState row, int tokens) {
         if (!wasHelped) {
             row.onDisk = tokens;
@@ -521,7 +519,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                             number,
                             stages.pipeline(),
                             memory.exact() ? stages.order() : Provenance.ANY_INEXACT,
-                            row.request.prompt().subList(0, tokens),
+                            row.request.prompt(),
                             row.session,
                             Users.scope(row.request.user())),
                     stages.mirrors()));

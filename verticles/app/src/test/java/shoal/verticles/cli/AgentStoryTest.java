@@ -153,7 +153,7 @@ final class AgentStoryTest {
         assertTrue(Files.writeString(desk.home.resolve("codex"), "#!/bin/sh\nexit 7\n")
                 .toFile()
                 .setExecutable(true));
-        assertSays("is not trained for tools. This one fits", desk.attempt("launch", "codex"));
+        assertSays("is not trained for tools. shoal pull", desk.attempt("launch", "codex"));
         assertEquals(
                 7, desk.attempt("launch", "codex", "--model", "stories-q8_0").awaitExit());
     }

@@ -51,9 +51,15 @@ final class AgentsIT {
         deadEnd.start();
         executables = ClientPrograms.installNpm(SOURCES);
         Path model = ScriptedModel.writeInto(directory.resolve("seeds")).resolve(ScriptedModel.NAME + ".gguf");
-        desk = testbed.on("desk").up(model.toString(), Checkout.SPLIT);
-        laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
+        desk = testbed.on("desk").up(model.toString(), store("desk"), Checkout.SPLIT);
+        laptop = testbed.on("laptop")
+                .join(desk.invitation(store("desk")), store("laptop"))
+                .awaitLine("the whole model is here");
         url = desk.awaitLine("ready on ").page().toString();
+    }
+
+    private static String store(String machine) {
+        return "--store=" + directory.resolve(machine).resolve("store");
     }
 
     @AfterAll
@@ -145,6 +151,7 @@ final class AgentsIT {
     }
 
     private String finishTask(Map<String, String> settings, String agent, String... arguments) throws Exception {
+        desk.command("ps", store("desk")); // Without a running machine, launch would start one on all addresses.
         Path project = Files.createDirectories(home.resolve("project"));
         Files.writeString(project.resolve("note.txt"), ScriptedModel.NOTE);
         Map<String, String> variables = new HashMap<>(settings);
@@ -155,8 +162,7 @@ final class AgentsIT {
             variables.put("NO_PROXY", "127.0.0.1");
         }
         List<String> command = Stream.concat(
-                        Checkout.command("launch", agent, "--store=" + desk.home.resolve(".shoal"), "--").stream(),
-                        Stream.of(arguments))
+                        Checkout.command("launch", agent, store("desk"), "--").stream(), Stream.of(arguments))
                 .toList();
 
         String output = ClientPrograms.run(home, project, variables, command);

@@ -76,7 +76,7 @@ record AgentModel(String name, int context) {
             if (swarm.named(name).isEmpty()
                     && machines.forecast(ModelNeeds.estimate(entry.size() * 7 / 6, 0, entry.type()))
                             .fits()) {
-                return "This one fits (" + ByteSize.text(entry.size()) + "): shoal pull " + name;
+                return "shoal pull " + name + " fetches one that fits (" + ByteSize.text(entry.size()) + ").";
             }
         }
         return "Add a machine, or offer more memory (shoal config set memory).";
