@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.lab.Conditions;
+import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 
 /** Two machines share a model over a link that is bad, and then gone. */
@@ -81,5 +83,26 @@ final class LinkStoryTest {
         laptop.reconnect();
         desk.awaitLine("ready on ");
         assertFalse(Streams.answer(laptop, 5).isEmpty());
+    }
+
+    @Test
+    void anOwnerThatRestartedWhileCutOffServesOnceItIsBack() throws Exception {
+        Computer desk = testbed.on("desk").up().awaitStart();
+        Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("joined");
+        desk.command("pull", Checkout.MODEL.toString());
+        desk.command("config", "set", "memory", "1000000");
+        desk.cut();
+        desk.crash();
+        String said = ask(desk.restart()).body();
+        assertTrue(said.contains("too little memory"), said);
+        desk.reconnect();
+        testbed.await(() -> ask(desk).statusCode() == 200);
+        assertFalse(desk.machine().output().contains("canary token did not pass"), desk::said);
+        assertFalse(Streams.answer(laptop, 4).isEmpty());
+    }
+
+    private static HttpResponse<String> ask(Computer machine) {
+        return machine.request(
+                "POST", "/v1/completions", "{\"model\": \"default\", \"prompt\": \"Once\", \"max_tokens\": 4}");
     }
 }

@@ -1,6 +1,5 @@
 package shoal.verticles.cli;
 
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -216,21 +215,5 @@ final class WaitsStoryTest {
                 testbed.on("guest").join(desk.invitation("--right", "ask")).awaitStart();
         Files.delete(file);
         assertRefuses(guest, "changed, moved or deleted");
-    }
-
-    @Test
-    void anOwnerThatRestartedWhileCutOffServesOnceItIsBack() throws Exception {
-        Computer desk = testbed.on("desk").up().awaitStart();
-        Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("joined");
-        desk.command("pull", Checkout.MODEL.toString());
-        desk.command("config", "set", "memory", "1000000");
-        desk.cut();
-        desk.crash();
-        String said = ask(desk.restart()).body();
-        assertTrue(said.contains("too little memory"), said);
-        desk.reconnect();
-        testbed.await(() -> ask(desk).statusCode() == 200);
-        assertFalse(desk.said().contains("canary"), desk::said);
-        assertAnswers(laptop);
     }
 }
