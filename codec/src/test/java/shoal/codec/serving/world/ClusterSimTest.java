@@ -2,10 +2,12 @@ package shoal.codec.serving.world;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -74,6 +76,10 @@ class ClusterSimTest {
                 .forEach(unreached::add);
         unreached.removeAll(UNSEEN);
         unreached.removeAll(NOT_DRAWN);
+        // A toy's prompts are too short to be read together.
+        assertTrue(LongStream.rangeClosed(1, 100)
+                .anyMatch(seed -> Cluster.runAtRealSize(seed).reached().contains(EngineEffect.CopyPages.class)));
+        unreached.remove(EngineEffect.CopyPages.class);
         unreached.removeIf(each -> each.toString().equals("DONE")); // Such a request has left the engine's table.
         for (long seed = 1; seed <= 300 && !unreached.isEmpty(); seed++) {
             unreached.removeAll(Cluster.run(seed).reached());
