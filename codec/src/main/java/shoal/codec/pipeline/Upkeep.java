@@ -138,6 +138,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                         || routes.job.phase == Phase.PLANNING && setbacks.why() != null);
     }
 
+    public boolean isPlanning() {
+        return routes.job != null && routes.job.phase == Phase.PLANNING;
+    }
+
     /** Returns the newest epoch that this or another coordinator has issued. */
     public Epoch epoch() {
         return canaries.newestEpoch();

@@ -106,6 +106,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private String waitingReason = "";
     private long takesOverUntilNanos = Long.MIN_VALUE;
     private long advancedNanos = Long.MIN_VALUE;
+    private long meetsUntilNanos = Long.MIN_VALUE;
     private int outgrown;
     private int recentContext;
     private long recentUntilNanos = Long.MIN_VALUE;
@@ -150,10 +151,15 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         if (upkeep.lacksMemory() && couldFit.getAsBoolean()) {
             return Runner.State.LACKS_ROOM;
         }
-        if (upkeep.isStuck() && knowsAll && !upkeep.wasOutrun()) {
+        if (upkeep.isStuck() && knowsAll && !upkeep.wasOutrun() && !isMeetingNodes()) {
             return Runner.State.STUCK;
         }
         return accepting() != null ? Runner.State.READY : Runner.State.LOADING;
+    }
+
+    /** A node that has just come may not have granted its lease yet, or the plan with it is still being made. */
+    private boolean isMeetingNodes() {
+        return nowNanos < meetsUntilNanos && (!usable.containsAll(nodes.keySet()) || upkeep.isPlanning());
     }
 
     /** The pipeline that stands, or null. */
@@ -490,6 +496,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         switch (news) {
             case UpkeepInput.Came(Member node) -> {
                 nodes.put(node.id(), node);
+                meetsUntilNanos = nowNanos + TAKE_OVER_NANOS;
                 leaving.remove(node.id());
                 usable.remove(node.id());
                 elect(new Succession.Input.Found(node.id()));
