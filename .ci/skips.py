@@ -13,7 +13,7 @@ def main(folder: Path) -> int:
     faults: list[str] = []
     for report in folder.glob("*/*/TEST-*.xml"):
         for case in ElementTree.parse(report).iter("testcase"):
-            name = case.get("classname", "").split("$")[0]
+            name = case.get("classname", "").split("$")[0].split("[")[0]  # A parameterized class has its number.
             missing.discard(name)
             skipped = case.find("skipped")
             if skipped is not None and name not in MAY_SKIP:

@@ -16,7 +16,6 @@ import { check, isLost, wayNews } from "./machine-choice.js";
  *
  * @typedef {object} Swarm
  * @property {string} coordinator
- * @property {?string} model
  * @property {boolean} ready
  * @property {number} layers
  * @property {number} generations
