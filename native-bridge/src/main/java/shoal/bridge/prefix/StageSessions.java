@@ -4,7 +4,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.SequenceMemory;
 
-/** The sequences of one stage of a pipeline. Its methods block. */
+/** The sequences of one stage of a pipeline. Its methods block. The last two have defaults only so that older implementations compile. */
 public interface StageSessions {
     SharedStage shared();
 
