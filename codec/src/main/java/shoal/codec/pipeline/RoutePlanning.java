@@ -143,8 +143,18 @@ record RoutePlanning(
                 && Holdings.stagesOf(plan.cut(), plan.nodes()).stream().allMatch(layers.holdings()::allows);
     }
 
+    /** A move for speed waits for a long prompt, which it would interrupt, and whose load distorts the nodes' measured speeds. */
+    private boolean canWait(UpkeepInput.Planned plan) {
+        return turn.readsLongPrompt()
+                && !room.isShort(plan.context())
+                && routes.serving instanceof Way way
+                && way.nodes().stream()
+                        .allMatch(node ->
+                                roster.memoryBytes(node) > 0); // A machine that stands back for its user offers none.
+    }
+
     private void improved(UpkeepInput.Planned plan) {
-        if (rebalancing.accepts(plan, this::isPossible)) {
+        if (rebalancing.accepts(plan, better -> isPossible(better) && !canWait(better))) {
             loading.move(
                     plan.cut(),
                     plan.nodes(),

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
@@ -59,7 +60,12 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** @param answers a gauge of the answers that run or wait */
     public Upkeep(Settings settings, IntSupplier answers) {
-        turn = new UpkeepTurn(answers);
+        this(settings, answers, () -> false);
+    }
+
+    /** @param readsLongPrompt whether a move now would interrupt much work */
+    public Upkeep(Settings settings, IntSupplier answers, BooleanSupplier readsLongPrompt) {
+        turn = new UpkeepTurn(answers, readsLongPrompt);
         routes = new Routes(turn, settings.nodes());
         layers = new LoadedLayers(turn, roster, routes, settings.spares());
         room = new ContextRoom(turn, roster, routes, layers);

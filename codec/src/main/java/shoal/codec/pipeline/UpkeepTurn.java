@@ -3,6 +3,7 @@ package shoal.codec.pipeline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 
 /** What each part of {@link Upkeep} needs while one input is handled: the time, the load, and a place for its effects. */
@@ -10,12 +11,14 @@ final class UpkeepTurn {
     static final long NEVER = Long.MAX_VALUE;
 
     private final IntSupplier answers;
+    private final BooleanSupplier readsLongPrompt;
     private final List<UpkeepEffect> pending = new ArrayList<>();
     private long nowNanos;
     private long lastTicket;
     private String toldWaiting = "";
 
-    UpkeepTurn(IntSupplier answers) {
+    UpkeepTurn(IntSupplier answers, BooleanSupplier readsLongPrompt) {
+        this.readsLongPrompt = readsLongPrompt;
         this.answers = answers;
     }
 
@@ -35,6 +38,10 @@ final class UpkeepTurn {
     /** How many answers run or wait. */
     int answers() {
         return answers.getAsInt();
+    }
+
+    boolean readsLongPrompt() {
+        return readsLongPrompt.getAsBoolean();
     }
 
     /** A number by which the answer to an effect is known. */

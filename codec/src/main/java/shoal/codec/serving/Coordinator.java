@@ -117,7 +117,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         this.settings = settings;
         this.world = world;
         succession = new Succession(world.self().id());
-        upkeep = new Upkeep(settings.placement(), this::requestCount);
+        upkeep = new Upkeep(settings.placement(), this::requestCount, this::readsLongPrompt);
         election = new Nested<>(succession, () -> nowNanos, this::carryOut);
         placement = new Nested<>(upkeep, () -> nowNanos, this::carryOut);
     }
@@ -269,6 +269,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     /** What goes to a node with each heartbeat. One that does not answer gets no claim, or it would back a leader that cannot hear it. */
     public Frame.AskLease askLease(boolean answers, long now) {
         return new Frame.AskLease(settings.engine().root(), answers ? succession.claim(ready() != null, now) : null);
+    }
+
+    private boolean readsLongPrompt() {
+        return engine != null && engine.readsLongPrompt();
     }
 
     public int requestCount() {

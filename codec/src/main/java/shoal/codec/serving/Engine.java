@@ -169,6 +169,10 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return all;
     }
 
+    boolean readsLongPrompt() {
+        return prompts().stream().anyMatch(prompt -> prompt.tokens() >= LEAST_RESTORED);
+    }
+
     private String hindrance(RequestState row, Set<NodeId> readers) {
         return readers.stream()
                 .filter(world::isInUse)

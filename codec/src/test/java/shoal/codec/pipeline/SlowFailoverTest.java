@@ -22,7 +22,8 @@ class SlowFailoverTest {
 
     private final NodeId first = new NodeId(Hash256.sha256(new byte[] {1}));
     private final NodeId second = new NodeId(Hash256.sha256(new byte[] {2}));
-    private final Upkeep upkeep = new Upkeep(new Upkeep.Settings(1, false, 1), () -> 1);
+    private boolean readsLongPrompt;
+    private final Upkeep upkeep = new Upkeep(new Upkeep.Settings(1, false, 1), () -> 1, () -> readsLongPrompt);
     private final List<UpkeepEffect> effects = new ArrayList<>();
     private long now;
 
@@ -87,5 +88,19 @@ class SlowFailoverTest {
         come(first);
         assertEquals(first, last(UpkeepEffect.Load.class).node());
         assertEquals(second, last(UpkeepEffect.Unload.class).node());
+    }
+
+    @Test
+    void aMoveBackForSpeedWaitsForALongPrompt() {
+        feed(new UpkeepInput.Loaded(last(UpkeepEffect.Load.class).ticket()));
+        feed(new UpkeepInput.Passed(upkeep.epoch()));
+        come(first);
+        for (boolean reads : List.of(true, true, false)) {
+            readsLongPrompt = reads;
+            feed(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0));
+            assertEquals(reads ? second : first, last(UpkeepEffect.Load.class).node());
+            now += Duration.ofSeconds(10).toNanos();
+            feed(new UpkeepInput.Tick());
+        }
     }
 }
