@@ -134,7 +134,7 @@ public final class ProgressDisplay implements AutoCloseable {
     /** Shows what is awaited. @param what is cut to one line, and made printable; empty to show nothing any more */
     public synchronized void show(String what) {
         String printable = ErrorLine.printable(what);
-        if (TerminalSize.isTerminal(environment) && !printable.equals(awaited)) {
+        if (!ended && TerminalSize.isTerminal(environment) && !printable.equals(awaited)) {
             awaited = printable;
             drawWait();
             keepTicking();
@@ -209,6 +209,7 @@ public final class ProgressDisplay implements AutoCloseable {
 
     /** Stops drawing. */
     private synchronized void end() {
+        show("");
         ended = true;
         endLine();
     }
@@ -225,7 +226,6 @@ public final class ProgressDisplay implements AutoCloseable {
 
     @Override
     public void close() {
-        show("");
         end();
         atExit.cancel();
     }
