@@ -122,6 +122,7 @@ final class AgentStoryTest {
         desk.command("stop", "m");
         desk.awaitOutput("No model is loaded", "ps");
         assertTrue(desk.command("show", "m").matches("(?s).*context +5\\d{3} tokens.*"));
+        assertTrue(desk.request("GET", "/v1/models", "").body().matches("(?s).*\"context_length\": ?5\\d{3}\\b.*"));
         answer(desk, 10);
 
         testbed.on("laptop").join(desk.invitation());

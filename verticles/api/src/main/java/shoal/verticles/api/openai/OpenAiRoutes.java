@@ -1,5 +1,6 @@
 package shoal.verticles.api.openai;
 
+import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.function.Function;
@@ -42,9 +43,9 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
     private void listModels(RoutingContext request) {
         models.pictures()
                 .current(request)
-                .map(swarm -> models.pictures().isForwarded(request)
-                        ? ModelJson.listForPoll(swarm)
-                        : ModelJson.list(swarm.models()))
+                .compose(swarm -> models.pictures().isForwarded(request)
+                        ? Future.succeededFuture(ModelJson.listForPoll(swarm))
+                        : models.pictures().listed(swarm).map(ModelJson::list))
                 .onFailure(request::fail)
                 .onSuccess(list -> Replies.write(request, 200, list));
     }

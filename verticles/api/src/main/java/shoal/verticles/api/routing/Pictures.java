@@ -1,7 +1,10 @@
 package shoal.verticles.api.routing;
 
+import io.vertx.core.CompositeFuture;
 import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
+import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -29,6 +32,11 @@ import shoal.verticles.hub.Catalogue;
 
 /** The picture of the swarm, as the HTTP routes read it. One event loop. */
 public final class Pictures {
+    private static final Duration DESCRIBING = Duration.ofSeconds(2);
+
+    /** One model whose machine is off must not hold up the list. */
+    private static final Duration LISTING = Duration.ofMillis(500);
+
     private final CommandBus bus;
     private final ProxyServer door;
     private final boolean hasRoster;
@@ -97,15 +105,23 @@ public final class Pictures {
                                     ModelPreset.named(model.preset().names()))
                             : model;
                 }))
-                .compose(this::withHeldContext);
+                .compose(model -> withHeldContext(model, DESCRIBING));
+    }
+
+    /** The swarm's models, each with the context that a request can get. */
+    public Future<List<ModelCard>> listed(SwarmPicture swarm) {
+        return Future.all(swarm.models().stream()
+                        .map(model -> withHeldContext(model, LISTING))
+                        .toList())
+                .map(CompositeFuture::list);
     }
 
     /** A model that is not loaded gets the context that a placement would give it, if that is known in a moment. */
-    private Future<ModelCard> withHeldContext(ModelCard model) {
+    private Future<ModelCard> withHeldContext(ModelCard model, Duration patience) {
         return model.accepting() || !hasRoster
                 ? Future.succeededFuture(model)
                 : bus.ask(Addresses.LONGEST_CONTEXT, model.file())
-                        .timeout(2, TimeUnit.SECONDS)
+                        .timeout(patience.toMillis(), TimeUnit.MILLISECONDS)
                         .otherwise(0)
                         .map(tokens -> tokens == 0
                                 ? model
