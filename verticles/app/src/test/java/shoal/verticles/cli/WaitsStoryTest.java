@@ -216,4 +216,16 @@ final class WaitsStoryTest {
         Files.delete(file);
         assertRefuses(guest, "changed, moved or deleted");
     }
+
+    @Test
+    void aPullMendsAFileThatIsStillBeingChecked() throws Exception {
+        Path file = testbed.directory().resolve("mine.gguf");
+        Computer desk = testbed.on("desk").up().awaitStart();
+        for (int turn = 0; turn < 6; turn++) {
+            Files.deleteIfExists(file);
+            desk.command(
+                    "pull", Files.write(file, Checkout.variant(1 + turn % 2)).toString());
+        }
+        assertAnswers(desk);
+    }
 }

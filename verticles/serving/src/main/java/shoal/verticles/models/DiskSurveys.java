@@ -124,7 +124,7 @@ final class DiskSurveys {
             asked.put(
                     id,
                     id.equals(book.machine())
-                            ? context.executeBlocking(() -> note(id, own.call()), false)
+                            ? context.executeBlocking(this::ownReport, false)
                             : peers.connect(id)
                                     .compose(peer -> exchange(peer, false))
                                     .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS));
@@ -153,7 +153,7 @@ final class DiskSurveys {
 
     /** The report is made first, so that a pull that it lacks is in the list. */
     private Frame.Models news(PeerConnection peer, boolean differs) throws Exception {
-        return older.models(peer, note(book.machine(), own.call()), differs);
+        return older.models(peer, ownReport(), differs);
     }
 
     /** Returns whether the peer's list still differs. */
@@ -166,6 +166,11 @@ final class DiskSurveys {
             note(peer.id(), DiskReport.parse(Frame.copy(news.disk())));
         }
         return differs;
+    }
+
+    /** One at a time, or a slow report from before a pull would replace one from after it. */
+    private synchronized DiskReport ownReport() throws Exception {
+        return note(book.machine(), own.call());
     }
 
     /** It blocks. */

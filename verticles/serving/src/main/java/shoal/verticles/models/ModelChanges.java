@@ -118,7 +118,16 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
                     return;
                 }
                 case PULLING -> step = new Progress(now.reason(), now.completed(), now.total());
-                case INCOMPLETE, FAILED -> throw new CommandException(name.shown() + ": " + now.reason());
+                case INCOMPLETE, FAILED -> {
+                    if (own != null || now.state() == Survey.State.FAILED) {
+                        throw new CommandException(name.shown() + ": " + now.reason());
+                    }
+                    follow(
+                            name, entry, survey,
+                            order); // What seemed to be coming was a check of old files, or a pull whose machine is off
+                                    // now.
+                    return;
+                }
             }
         }
     }
