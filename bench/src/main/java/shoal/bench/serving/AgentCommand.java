@@ -65,7 +65,7 @@ public final class AgentCommand extends BenchCommand {
     @Option(names = "--threads", paramLabel = "N", description = "Of one machine (default: half of the processors).")
     private int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
-    private record Replay(double seconds, double answerRate, List<String> answers) {}
+    private record Replay(double seconds, double answerRate, List<String> answers, int firstTokens) {}
 
     @Override
     protected Report measure() throws IOException, InterruptedException {
@@ -90,7 +90,11 @@ public final class AgentCommand extends BenchCommand {
             }
             if (ollama != null) {
                 try (var rival = new DailyServer(DailyServer.ollama(ollama, model, scratch))) {
-                    double seconds = replay(report, "Ollama", rival).seconds();
+                    Replay theirs = replay(report, "Ollama", rival);
+                    double seconds = theirs.seconds();
+                    if (theirs.firstTokens() < 0.9 * one.firstTokens()) {
+                        report.fail("Ollama has read only a part of the prompt, so the times cannot be compared.");
+                    }
                     report.ratio("whole replay: one machine over Ollama", seconds / one.seconds(), 2.5);
                     report.ratio("whole replay: two machines over Ollama", seconds / two.seconds(), 4);
                 }
@@ -142,14 +146,16 @@ public final class AgentCommand extends BenchCommand {
         say(messages, "user", "Hello");
         server.chat(body); // Ollama loads the model anew for these options.
         var random = new Random(1);
-        say(
-                messages.removeAll(),
-                "system",
-                "You are a coding agent. This is the project:\n" + source(random, tokens - RESULT_TOKENS));
+        messages.removeAll();
+        // Ollama drops a system message unless it knows the file's template.
+        String project = "You are a coding agent. This is the project:\n" + source(random, tokens - RESULT_TOKENS);
         var replies = new ArrayList<DailyServer.Reply>();
         long begun = System.nanoTime();
         for (int turn = 1; turn <= turns; turn++) {
-            say(messages, "user", source(random, RESULT_TOKENS) + "Explain this file at length.");
+            say(
+                    messages,
+                    "user",
+                    (turn == 1 ? project : "") + source(random, RESULT_TOKENS) + "Explain this file at length.");
             replies.add(server.chat(body));
             say(
                     messages,
@@ -169,7 +175,8 @@ public final class AgentCommand extends BenchCommand {
                         / replies.stream()
                                 .mapToDouble(DailyServer.Reply::decodeSeconds)
                                 .sum(),
-                replies.stream().map(DailyServer.Reply::text).toList());
+                replies.stream().map(DailyServer.Reply::text).toList(),
+                replies.getFirst().promptTokens());
         report.row(
                 "what",
                 side,

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -161,5 +162,20 @@ final class AgentStoryTest {
 
     private static void assertSays(String words, Run command) {
         assertTrue(command.output().replaceAll("\\s+", " ").contains(words), command::said);
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("agent")
+    void aPersonSeesNoOthersPrompt() throws Exception {
+        var desk = testbed.on("desk");
+        desk.up(model(desk, "qwen2-0.5b")).awaitLine("ready on ");
+        String key = desk.command("people", "add", "Ann", "--key");
+        var _ = CompletableFuture.supplyAsync(() -> ask(desk, 6000, ""), Thread::startVirtualThread);
+        desk.awaitOutput("of 6,000 tokens", "ps");
+        String seen =
+                desk.request("GET", "/v1/shoal/nodes", "", "X-Api-Key", key).body();
+        assertTrue(seen.contains("\"prompts\":[]"), seen);
+        assertEquals(6000, desk.get("/v1/shoal/nodes").at("/prompts/0/tokens").asInt());
     }
 }
