@@ -117,6 +117,8 @@ class HouseTest {
             may(user, "codec.draft");
         }
         may("bridge.generate", "bridge.model.text.grammar");
+        may("bench.race", "bridge.model.sampling");
+        may("verticles.lab", "codec.sim");
         may("codec.group", "codec.base", "codec.wire");
         may("bridge.kernel.group", "bridge.kernel", "codec.base", "codec.gguf", "codec.group");
         may("bridge.kernel.host", "bridge.kernel.group", "codec.group");

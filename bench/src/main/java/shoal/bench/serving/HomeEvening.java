@@ -97,7 +97,7 @@ final class HomeEvening {
                 .variable("HF_HUB_OFFLINE", "1");
         keys.forEach(key -> house.withOptions("--set=" + key));
         for (String name : MACHINES) {
-            Computer computer = house.on(name).link(Conditions.PERFECT.withRate(megabits * 1_000_000L, ROUTERS_QUEUE));
+            Computer computer = house.on(name).link(Conditions.WIFI.withRate(megabits * 1_000_000L, ROUTERS_QUEUE));
             // Multicast needs a route.
             computer.launch(List.of("ip", "route", "add", "default", "via", Switch.ROUTER))
                     .awaitSuccess();

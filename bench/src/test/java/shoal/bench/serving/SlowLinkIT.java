@@ -58,8 +58,8 @@ class SlowLinkIT {
             var box =
                     house.on("box").join(desk.firstInvitation(), "--no-standby").awaitStart();
             long leastBytes = Files.size(model) * 4 / 10; // The desk has no room for them.
-            box.link(Conditions.PERFECT.withRate(leastBytes * Byte.SIZE / OUTLASTED_SECONDS, Duration.ofMillis(200)));
-            laptop.link(Conditions.PERFECT.withRate(
+            box.link(Conditions.WIFI.withRate(leastBytes * Byte.SIZE / OUTLASTED_SECONDS, Duration.ofMillis(200)));
+            laptop.link(Conditions.WIFI.withRate(
                     200_000, Duration.ofMillis(200))); // The answer is still under way when the kill has taken effect.
             Client.Answer hurt = HomeEvening.ask(desk, MODEL, PROMPT, TOKENS, piece -> {
                 if (piece == 0) {

@@ -9,7 +9,7 @@ import java.util.random.RandomGenerator;
 
 /**
  * Carries opaque messages between nodes, with the simulation's {@link Faults}, and partitions. Malicious behaviour is
- * up to the nodes.
+ * up to the nodes. A network that loses messages also {@link Stalls}.
  *
  * @param <A> address, with equals and hashCode
  * @param <M> message
@@ -106,7 +106,7 @@ public final class SimNetwork<A, M> {
     }
 
     private void deliverAt(long nanos, A from, A to, M message) {
-        simulation.at(nanos, () -> {
+        simulation.at(simulation.faults().loss() > 0 ? Stalls.passesAt(nanos) : nanos, () -> {
             BiConsumer<A, M> handler = nodes.get(to);
             if (handler != null && island.contains(from) == island.contains(to)) {
                 handler.accept(from, message);

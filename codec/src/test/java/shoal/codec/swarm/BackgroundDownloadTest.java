@@ -9,12 +9,14 @@ import java.util.DoubleSummaryStatistics;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
+import shoal.codec.sim.Stalls;
 import shoal.codec.swarm.Download.Effect;
 import shoal.codec.swarm.Download.Input;
 import shoal.codec.wire.Urgency;
@@ -30,6 +32,22 @@ class BackgroundDownloadTest {
     private long oneWayNanos = MILLI / 2;
     private long lineFreeNanos;
     private long diskFreeNanos;
+    private long jitterNanos;
+    private final RandomGenerator noise = world.random("noise", 0);
+    private final long[] lastArrivals = new long[2];
+
+    /** When the last of some packets arrives that leave now, in one of the two directions. They keep their order. */
+    private long arrival(int direction, long nanos, int packets) {
+        for (int i = 0; i < packets; i++) {
+            long again = noise.nextInt(2000) == 0 ? 2 * oneWayNanos : 0;
+            lastArrivals[direction] = jitterNanos == 0
+                    ? nanos + oneWayNanos
+                    : Math.max(
+                            lastArrivals[direction],
+                            Stalls.passesAt(nanos) + oneWayNanos + again + noise.nextLong(-jitterNanos, jitterNanos));
+        }
+        return lastArrivals[direction];
+    }
 
     private final class Downloader {
         final Download download;
@@ -60,7 +78,7 @@ class BackgroundDownloadTest {
         private void carryOut(Effect effect) {
             if (effect instanceof Effect.Request(PeerKey source, long first, int count)) {
                 asked.add(source);
-                world.at(world.nowNanos() + oneWayNanos, () -> send(first, count));
+                world.at(arrival(0, world.nowNanos(), 1), () -> send(first, count));
             } else if (effect instanceof Effect.Verify(var peer, int piece)) {
                 world.at(
                         Math.max(diskFreeNanos, world.nowNanos() + MILLI),
@@ -71,7 +89,7 @@ class BackgroundDownloadTest {
         private void send(long first, int count) {
             long bytes = (long) count * Pieces.BLOCK_SIZE;
             lineFreeNanos = Math.max(lineFreeNanos, world.nowNanos()) + (long) (bytes / bytesPerNano);
-            world.at(lineFreeNanos + oneWayNanos, () -> {
+            world.at(arrival(1, lineFreeNanos, 12 * count), () -> {
                 receivedBytes += bytes;
                 machine.feed(new Input.BlocksArrived(SOURCE, first, count));
             });
@@ -87,12 +105,17 @@ class BackgroundDownloadTest {
 
     /** Pings in the time to come wait 10 ms at most; on a line so slow that two blocks take longer, on average. */
     private void requireShortQueue(int seconds) {
+        requireShortQueue(seconds, 10);
+    }
+
+    private void requireShortQueue(int seconds, int mostMillis) {
         var waits = new DoubleSummaryStatistics();
         for (int i = 0; i < seconds * 100; i++) {
             world.runFor(Duration.ofMillis(10));
             waits.accept(Math.max(0, lineFreeNanos - world.nowNanos()));
         }
-        assertTrue(waits.getMax() <= Math.max(10 * MILLI, 2 * Pieces.BLOCK_SIZE / bytesPerNano), waits::toString);
+        assertTrue(
+                waits.getMax() <= Math.max(mostMillis * MILLI, 2 * Pieces.BLOCK_SIZE / bytesPerNano), waits::toString);
         assertTrue(waits.getAverage() <= 10 * MILLI, waits::toString);
     }
 
@@ -112,8 +135,22 @@ class BackgroundDownloadTest {
         oneWayNanos = roundTripMillis * MILLI / 2;
         var spare = new Downloader(2L << 30, pieceBytes, Urgency.SPARE);
         requireShortQueue(10);
-        double share = spare.share(2);
+        double share = spare.share(6);
         assertTrue(share > 0.9, share + " of the line");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"60,6,5", "20,6,5", "300,3,2", "300,6,5", "100,12,10"})
+    void jitterLossAndStallsAreNoQueueButAnotherTransferIs(int megabits, int delayMillis, int jitterMillis) {
+        bytesPerNano = megabits * 1e6 / 8e9;
+        oneWayNanos = delayMillis * MILLI;
+        jitterNanos = jitterMillis * MILLI;
+        var spare = new Downloader(Urgency.SPARE);
+        double alone = spare.share(40);
+        assertTrue(alone > 0.8, alone + " of the line");
+        new Downloader(Urgency.NOW);
+        double beside = spare.share(20);
+        assertTrue(beside < 0.15, beside + " of the line beside another");
     }
 
     @Test
@@ -122,7 +159,8 @@ class BackgroundDownloadTest {
             new Downloader(Urgency.SPARE);
             world.runFor(Duration.ofSeconds(2));
         }
-        requireShortQueue(5);
+        // Each takes the others' blocks for a little jitter.
+        requireShortQueue(5, 15);
     }
 
     @Test

@@ -134,7 +134,7 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
                         random.nextInt()))
                 .sorted(Comparator.comparingInt(Fault::atMillis))
                 .toList();
-        return new Scenario(hosts, random.nextInt(4) == 0 ? Set.of(Trait.DRAFTS) : Set.of(), 1_000, faults, sizes);
+        return new Scenario(hosts, random.nextInt(4) == 0 ? Set.of(Trait.DRAFTS) : Set.of(), 5_000, faults, sizes);
     }
 
     /** The first two hosts can hold the model between them, and are trusted, honest and of today's version. */

@@ -8,6 +8,7 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.sim.Simulation;
+import shoal.codec.sim.Stalls;
 
 /**
  * The network, as QUIC shows it: streams that keep their order, and overtake each other. A stream stalls while its path is cut or its
@@ -16,6 +17,12 @@ import shoal.codec.sim.Simulation;
 final class SimStreams {
     private static final int IDLE_MILLIS = 10_000;
     private static final int DIAL_MILLIS = 5_000;
+
+    /** A network with longer delays is Wi-Fi, which also loses packets and {@link Stalls}. */
+    private static final int WIRED_MICROS = 1_000;
+
+    private static final double LOSS = 0.01;
+    private static final long RESEND_NANOS = 25_000_000;
 
     private final Simulation simulation;
     private final int mostDelayMicros;
@@ -97,8 +104,7 @@ final class SimStreams {
             End to = peer;
             while (to != null && !severed && reaches(host, target) && !unsent.isEmpty()) {
                 Consumer<End> message = unsent.remove();
-                long delay = host == target ? 20 : 100 + delays.nextInt(mostDelayMicros);
-                lastArrivalNanos = Math.max(lastArrivalNanos, simulation.nowNanos() + 1000 * delay);
+                lastArrivalNanos = Math.max(lastArrivalNanos, arrivalNanos());
                 simulation.at(
                         lastArrivalNanos,
                         () -> to.process.run(() -> {
@@ -107,6 +113,14 @@ final class SimStreams {
                             }
                         }));
             }
+        }
+
+        private long arrivalNanos() {
+            long nanos = simulation.nowNanos() + 1000L * (host == target ? 20 : 100 + delays.nextInt(mostDelayMicros));
+            if (host == target || mostDelayMicros <= WIRED_MICROS) {
+                return nanos;
+            }
+            return Stalls.passesAt(nanos + (delays.nextDouble() < LOSS ? RESEND_NANOS + 2000L * mostDelayMicros : 0));
         }
 
         private void review() {

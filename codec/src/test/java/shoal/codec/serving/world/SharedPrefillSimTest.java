@@ -14,7 +14,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import shoal.codec.base.Epoch;
 import shoal.codec.models.PromptProgress;
+import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.Sampling;
@@ -155,5 +157,21 @@ class SharedPrefillSimTest {
         assertAtLeast(await(cluster, ask(cluster, prompt(2, 12))), 2 * 256 / rate(cluster, DESK), cluster);
         assertEquals(40 + progress.secondsLeft().orElseThrow(), await(cluster, first), 15);
         assertAtLeast(1.5, 2_000 / await(cluster, ask(cluster, prompt(1, 17_000))) / rate(cluster, DESK), cluster);
+    }
+
+    @Test
+    void anHourOfWifiCostsNoMachineAndMovesNoLayer() {
+        Cluster cluster = swarm(List.of(DESK, DESK, DESK));
+        Coordinator leader = cluster.hosts.getFirst().coordinator().state;
+        Epoch first = leader.upkeep().epoch();
+        for (int turn = 0; cluster.simulation.nowNanos() < Duration.ofHours(1).toNanos(); turn++) {
+            await(cluster, ask(cluster, prompt(turn, 3_000)));
+        }
+        assertEquals(first, leader.upkeep().epoch());
+        assertEquals(
+                List.of(),
+                cluster.outcome(null).story().stream()
+                        .filter(line -> line.contains("is lost"))
+                        .toList());
     }
 }

@@ -53,7 +53,7 @@ final class LinkStoryTest {
     @Test
     void anAnswerSurvivesACutAndTheMachineComesBack() throws Exception {
         var desk = testbed.on("desk").up(MODEL, Checkout.FIVE_LAYERS, Checkout.WITHOUT_DRAFTS);
-        var laptop = testbed.on("laptop").link(Conditions.of(0, 2)).join(desk.invitation());
+        var laptop = testbed.on("laptop").link(Conditions.WIFI).join(desk.invitation());
         try (var client = new Streams(desk.awaitLine("laptop (layers "), 200)) {
             Streams.UnderWay answer = client.begin(1);
             answer.awaitAll();
@@ -72,7 +72,7 @@ final class LinkStoryTest {
     @Test
     void aChangeOfThreadsDoesNotWaitForLayersThatStillTravel() throws Exception {
         var desk = testbed.on("desk").up(MODEL, Checkout.FIVE_LAYERS);
-        var laptop = testbed.on("laptop").link(Conditions.PERFECT.withRate(400_000, Duration.ofSeconds(1)));
+        var laptop = testbed.on("laptop").link(Conditions.WIFI.withRate(400_000, Duration.ofSeconds(1)));
         laptop.join(desk.invitation(), "--no-standby")
                 .awaitLog("[LOAD_SHARD] Shard ")
                 .awaitStart();

@@ -322,7 +322,7 @@ final class Residents {
     void plug(String machine, boolean in) throws IOException, InterruptedException {
         disturb();
         note(machine, in ? "is connected again" : "is cut off");
-        computers.apply(machine).link(in ? Conditions.PERFECT : Conditions.CUT);
+        computers.apply(machine).link(in ? Conditions.WIFI : Conditions.CUT);
         if (in) {
             unplugged.remove(machine);
         } else {

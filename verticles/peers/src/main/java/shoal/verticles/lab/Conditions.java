@@ -2,19 +2,23 @@ package shoal.verticles.lab;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import shoal.codec.sim.Stalls;
 
 /**
  * What a link does to packets, each way alike.
  *
  * @param loss chance in 0..1 that a packet is lost
  * @param delayNanos one way, 0..60 s
- * @param jitterNanos the most that a packet comes later still. As on Wi-Fi, those behind it wait
+ * @param jitterNanos the most that a packet comes later still. As on Wi-Fi, those behind it wait, and such a link also {@link Stalls}
  * @param bytesPerSecond that pass; 0 for no limit
  * @param queueBytes that wait for their turn at that rate; what comes beyond them is lost
  */
 public record Conditions(double loss, long delayNanos, long jitterNanos, long bytesPerSecond, int queueBytes) {
     public static final Conditions PERFECT = of(0, 0);
     public static final Conditions CUT = of(1, 0);
+
+    /** One machine's way to a near access point. */
+    public static final Conditions WIFI = of(0.001, 1).withJitter(Duration.ofMillis(3));
 
     public Conditions {
         if (!(loss >= 0 && loss <= 1)) {

@@ -2,6 +2,7 @@ package shoal.verticles.lab;
 
 import java.util.OptionalLong;
 import java.util.SplittableRandom;
+import shoal.codec.sim.Stalls;
 
 /** One direction of a link: it decides when each packet arrives. It has no clock, and any thread may use it. */
 public final class Lane {
@@ -37,7 +38,7 @@ public final class Lane {
             return OptionalLong.empty();
         }
         if (link.jitterNanos() > 0) {
-            heldUntilNanos = Math.max(heldUntilNanos, sent + random.nextLong(link.jitterNanos()));
+            heldUntilNanos = Math.max(heldUntilNanos, Stalls.passesAt(sent) + random.nextLong(link.jitterNanos()));
             sent = heldUntilNanos;
         }
         return OptionalLong.of(sent + link.delayNanos());

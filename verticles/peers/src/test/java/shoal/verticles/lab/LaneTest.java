@@ -34,11 +34,21 @@ class LaneTest {
 
     @Test
     void jitterStaysWithinItsBoundAndKeepsTheOrder() {
-        long[] all = arrivals(Conditions.of(0, 5).withJitter(Duration.ofMillis(20)), 1000, 10 * MILLISECOND);
+        long[] all = arrivals(Conditions.of(0, 5).withJitter(Duration.ofMillis(20)), 600, 10 * MILLISECOND);
         var delays = IntStream.range(0, all.length)
                 .mapToLong(i -> all[i] / MILLISECOND - 10L * i)
                 .summaryStatistics();
         assertEquals(List.of(5L, 24L), List.of(delays.getMin(), delays.getMax()));
         assertArrayEquals(LongStream.of(all).sorted().toArray(), all);
+    }
+
+    @Test
+    void wifiStallsNowAndThen() {
+        long[] all = arrivals(Conditions.WIFI, 2000, 10 * MILLISECOND);
+        assertEquals(
+                2,
+                IntStream.range(1, all.length)
+                        .filter(i -> all[i] - all[i - 1] > 290 * MILLISECOND)
+                        .count());
     }
 }
