@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
@@ -20,6 +21,8 @@ import shoal.codec.base.Machine;
  * another port if the peer's packet comes first. In every other attempt each side first primes its router, so that the
  * timing is uncritical; that fails only where the two routers are neighbours. After a failure, the route stays silent
  * until such a router has dropped its mapping.
+ *
+ * <p>Where a peer answers at several of its own addresses, each gets a {@link PathRate}, and the widest is used.
  */
 public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Effect> {
     /** An event. */
@@ -53,8 +56,15 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
 
     /** An action for the driver. */
     public sealed interface Effect {
-        /** @param large whether it is padded to the size of the link's largest datagram */
-        record Probe(Route route, long nonce, boolean large) implements Effect {}
+        /**
+         * @param large whether it is padded to the size of the link's largest datagram
+         * @param paddingBefore bytes of datagrams that go first, and that the peer drops
+         */
+        record Probe(Route route, long nonce, boolean large, int paddingBefore) implements Effect {
+            public Probe(Route route, long nonce, boolean large) {
+                this(route, nonce, large, 0);
+            }
+        }
 
         /** @param large whether the route is known to carry the link's largest datagram */
         record Use(Route route, boolean large, Reason reason) implements Effect {}
@@ -106,6 +116,11 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     private static final Backoff SILENCES = Backoff.of(Duration.ofSeconds(33), Duration.ofMinutes(5));
 
     private static final long LATEST_PUNCH = 5_000 * MILLI;
+
+    /** A path takes over if it is so many times as wide, or if it is quicker and no narrower than by the second factor. */
+    private static final double WIDER = 1.5;
+
+    private static final double AS_WIDE = 1.2;
     private static final int CLOCK_SAMPLES = 3;
     private static final int LARGE_TRIES = 3;
     private static final int MAX_PATHS = 40;
@@ -118,6 +133,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     private final LinkedHashMap<Long, Pending> pending = new LinkedHashMap<>();
     private Path current;
     private Effect.@Nullable Use told;
+    private Map<Route, Long> toldRates = Map.of();
     private List<Endpoint> own = List.of();
     private List<Endpoint> outer = List.of();
     private boolean offered;
@@ -132,10 +148,11 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     private long clockRoundTrip = NEVER;
     private long clockOffset;
 
-    private record Pending(Path path, long sentAt, boolean large) {}
+    private record Pending(Path path, long sentAt, boolean large, boolean endsBurst) {}
 
     private static final class Path {
         final Route route;
+        final PathRate rate = new PathRate();
         boolean proven;
         boolean suspect;
         boolean large;
@@ -185,6 +202,20 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
             return Math.min(Math.max(unansweredSince, heardAt) + patience, unansweredSince + ONE_WAY + 2 * patience);
         }
 
+        boolean beats(Path other) {
+            long mine = rate.bytesPerSecond();
+            long its = other.rate.bytesPerSecond();
+            return its > 0 && mine > WIDER * its
+                    || AS_WIDE * mine >= its
+                            && (isCable() == other.isCable() ? cost() < other.cost() * 4 / 5 - MILLI : isCable());
+        }
+
+        /** A direct cable gets a link-local address. It shares its medium with nobody, so it wins a tie. */
+        boolean isCable() {
+            return route instanceof Route.Direct(Endpoint address)
+                    && address.host().startsWith("169.254.");
+        }
+
         /** A relay has a budget and a third party's line, and TCP holds all packets up behind a lost one. */
         long cost() {
             long nanos = isMeasured() ? Math.min(least, leastBefore) : roundTrip;
@@ -214,7 +245,10 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         switch (input) {
             case Input.Relays(List<Route.Relayed> routes) -> relays(routes, now);
             case Input.Offered(List<Endpoint> itsOwn, List<Endpoint> itsOuter) -> offered(itsOwn, itsOuter, now);
-            case Input.Moved() -> punchSoon(now);
+            case Input.Moved() -> {
+                own.forEach(address -> attempt(new Route.Direct(address), now));
+                punchSoon(now);
+            }
             case Input.PunchAt(long nanos) -> {
                 if (!leads && now - punchedAt >= TRY_FOR) {
                     punch(Math.clamp(nanos, now, now + LATEST_PUNCH));
@@ -233,11 +267,14 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
             case Input.Tick() -> {}
         }
         judge(now);
+        measure(now);
         choose();
         lead(now);
         probe(now);
         var use = new Effect.Use(current.route, current.large, reason());
-        if (!use.equals(told)) {
+        Map<Route, Long> rates = rates();
+        if (!use.equals(told) || !rates.equals(toldRates)) {
+            toldRates = rates;
             told = use;
             effects.add(use);
         }
@@ -310,8 +347,12 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         path.suspect = false;
         path.unansweredSince = NEVER;
         path.large |= probe.large();
-        path.measured(roundTrip, now);
         answeredAt = now;
+        if (probe.endsBurst()) {
+            path.rate.answered();
+            return;
+        }
+        path.measured(roundTrip, now);
         if (path.isDirect()) {
             hadDirect = true;
             punches = 0;
@@ -335,10 +376,44 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
             }
             // While no route answers, the peer itself may be stalled.
             boolean over = path.proven ? path.suspect && answeredAt >= path.tryUntil : now >= path.tryUntil;
-            if (over && path.isDirect() && path != current) {
+            boolean mayBePluggedIn =
+                    path.rate.bytesPerSecond() > 0 && isOwn(path) && current.isDirect() && current.works();
+            if (over && path.isDirect() && path != current && !mayBePluggedIn) {
                 each.remove();
             }
         }
+    }
+
+    /** One interface has several IPv6 addresses beside its IPv4 one, so only that stands for a path of its own. */
+    private boolean isOwn(Path path) {
+        return path.route instanceof Route.Direct(Endpoint address)
+                && own.contains(address)
+                && (path == current || !address.host().contains(":"));
+    }
+
+    /** Paths are measured at the same time, so that a busy processor slows all alike. */
+    private void measure(long now) {
+        paths.values().forEach(path -> path.rate.endIfDue(now));
+        List<Path> rivals = paths.values().stream()
+                .filter(path -> path.works() && path.large && isOwn(path))
+                .toList();
+        if (rivals.size() > 1
+                && rivals.stream().noneMatch(path -> path.rate.isRunning())
+                && rivals.stream().anyMatch(path -> path.rate.isDue(now))) {
+            rivals.forEach(path -> path.rate.begin(now));
+        }
+        for (Path path : rivals) {
+            while (path.rate.takeBurst()) {
+                send(path, false, PathRate.BURST_BYTES, now);
+            }
+        }
+    }
+
+    /** The bytes a second of each working path that was measured beside another. */
+    public Map<Route, Long> rates() {
+        return paths.values().stream()
+                .filter(path -> path.works() && path.rate.bytesPerSecond() > 0)
+                .collect(Collectors.toMap(path -> path.route, path -> path.rate.bytesPerSecond()));
     }
 
     private void choose() {
@@ -357,8 +432,11 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
                         .findFirst()
                         .orElse(current);
             }
-        } else if (gone || !current.works() || best.cost() < current.cost() * 4 / 5 - MILLI) {
-            current = best;
+        } else {
+            current = gone || !current.works() ? best : current;
+            for (Path path : paths.values()) {
+                current = path.works() && path.beats(current) ? path : current;
+            }
         }
     }
 
@@ -390,22 +468,22 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
             if (now >= probeAt(path, now)) {
                 path.probedAt = now;
                 path.unansweredSince = Math.min(path.unansweredSince, now);
-                send(path, false, now);
+                send(path, false, 0, now);
                 if (path.works() && !path.large && path.largeTries < LARGE_TRIES) {
                     path.largeTries++;
-                    send(path, true, now);
+                    send(path, true, 0, now);
                 }
             }
         }
     }
 
-    private void send(Path path, boolean large, long now) {
+    private void send(Path path, boolean large, int padding, long now) {
         long nonce = random.nextLong();
-        pending.put(nonce, new Pending(path, now, large));
+        pending.put(nonce, new Pending(path, now, large, padding > 0));
         if (pending.size() > MAX_PENDING) {
             pending.pollFirstEntry();
         }
-        effects.add(new Effect.Probe(path.route, nonce, large));
+        effects.add(new Effect.Probe(path.route, nonce, large, padding));
     }
 
     private long probeAt(Path path, long now) {
@@ -447,6 +525,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         long deadline = NEVER;
         for (Path path : paths.values()) {
             deadline = Math.min(deadline, probeAt(path, path.probedAt));
+            deadline = Math.min(deadline, path.rate.deadlineNanos());
             deadline = Math.min(deadline, path.proven ? path.suspectAt() : NEVER);
         }
         return deadline;

@@ -49,12 +49,13 @@ final class Ip {
                 && host.getAddress()[0] == (byte) 240;
     }
 
-    /** The addresses of this machine's interfaces that others may reach, IPv4 first. It blocks. */
+    /** The addresses of this machine's interfaces that others may reach, IPv4 first. A direct cable has link-local ones, of which IPv6's would need a zone. It blocks. */
     static List<InetAddress> ofThisMachine() throws SocketException {
         return NetworkInterface.networkInterfaces()
                 .filter(Ip::isUp)
                 .flatMap(NetworkInterface::inetAddresses)
-                .filter(host -> !host.isLoopbackAddress() && !host.isLinkLocalAddress())
+                .filter(host ->
+                        !host.isLoopbackAddress() && (host instanceof Inet4Address || !host.isLinkLocalAddress()))
                 .map(host -> of(host.getAddress(), 0).getAddress()) // without the interface's name
                 .sorted(Comparator.comparing(host -> host instanceof Inet6Address))
                 .limit(Contact.MAX_ENDPOINTS)

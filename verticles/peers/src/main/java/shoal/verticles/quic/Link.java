@@ -5,6 +5,8 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.channel.ChannelPromise;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,6 +42,9 @@ final class Link implements Underlay.Carrier {
     private static final byte FIRST_HALF = 3;
     private static final byte SECOND_HALF = 4;
 
+    /** Every version drops it. */
+    private static final byte PADDING = 5;
+
     /** Kind, whether it goes directly, nonce and clock. */
     private static final int PROBE_SEALED_BYTES = 18;
 
@@ -59,9 +64,11 @@ final class Link implements Underlay.Carrier {
     private PathChoice.Reason reason = PathChoice.Reason.SEARCHING;
     private @Nullable QuicPeer peer;
     private @Nullable MachineDriver<PathChoice.Input, PathChoice.Effect> driver;
+    private @Nullable PathChoice choice;
     private @Nullable Seal ownSeal;
     private @Nullable Seal peerSeal;
     private Frame.@Nullable PathOffer offered;
+    private Frame.@Nullable PathOffer peersOffer;
     private List<Endpoint> peersOwn = List.of();
     private Runnable onUnknown = () -> {};
     private byte @Nullable [] firstHalf;
@@ -285,22 +292,28 @@ final class Link implements Underlay.Carrier {
             if (driver == null) {
                 peerSeal = new Seal(offer.key());
                 peerMark = Mark.of(peer.id(), offer.salt());
-                driver = new MachineDriver<>(
-                        routing.vertx(),
-                        new PathChoice(route, peer.isOutgoing(), Seal.RANDOM),
-                        new PathChoice.Input.Tick(),
-                        this::carryOut);
+                choice = new PathChoice(route, peer.isOutgoing(), Seal.RANDOM);
+                driver = new MachineDriver<>(routing.vertx(), choice, new PathChoice.Input.Tick(), this::carryOut);
                 feed(new PathChoice.Input.Relays(routing.routesTo(peerMark)));
             }
+            peersOffer = offer;
+            takeOffer();
+            follow();
+        }
+    }
+
+    /** Which of the peer's addresses can be probed also depends on this side's. */
+    private void takeOffer() {
+        if (peer != null && peersOffer instanceof Frame.PathOffer offer) {
             peersOwn = peer.isGuest() ? List.of() : routing.probeable(offer.own());
             feed(new PathChoice.Input.Offered(peersOwn, peer.isGuest() ? List.of() : routing.probeable(offer.outer())));
-            follow();
         }
     }
 
     /** The relays or the addresses of this side have changed. */
     void refresh() {
         feed(new PathChoice.Input.Relays(routing.routesTo(peerMark)));
+        takeOffer();
         follow();
         offer();
     }
@@ -313,7 +326,15 @@ final class Link implements Underlay.Carrier {
 
     private void carryOut(PathChoice.Effect effect) {
         switch (effect) {
-            case PathChoice.Effect.Probe probe -> sendProbe(PROBE, probe.route(), probe.nonce(), probe.large());
+            case PathChoice.Effect.Probe probe -> {
+                for (int sent = 0; sent < probe.paddingBefore(); sent += LARGE_BYTES) {
+                    write(
+                            probe.route(),
+                            begin(probe.route(), LARGE_BYTES).writeByte(PADDING).writeZero(LARGE_BYTES - 1),
+                            underlay.newPromise());
+                }
+                sendProbe(PROBE, probe.route(), probe.nonce(), probe.large());
+            }
             case PathChoice.Effect.AskToPunch(long peerNanos) -> say(new Frame.PunchAt(peerNanos));
             case PathChoice.Effect.Prime(Endpoint address) -> {
                 var to = new Route.Direct(address);
@@ -352,11 +373,7 @@ final class Link implements Underlay.Carrier {
                 : null;
         if (address != null) {
             way = new NetworkPath(
-                    null,
-                    false,
-                    machineHost != null
-                            ? "its own address can be reached from here"
-                            : "a path through the routers is open");
+                    null, false, machineHost != null ? whyAt(machineHost) : "a path through the routers is open");
         } else if (through instanceof RelayServer own) {
             way = new NetworkPath(null, own.reachesOverTcp(peerMark), "this process is its relay");
         } else if (through != null) {
@@ -365,6 +382,18 @@ final class Link implements Underlay.Carrier {
                     ? new NetworkPath(null, tcp, tcp ? "UDP does not get through to it" : "it is this machine's relay")
                     : new NetworkPath(through.name(), tcp, tcp ? "UDP does not get out of this network" : whyRelayed());
         }
+    }
+
+    private String whyAt(String host) {
+        Map<Route, Long> rates = choice == null ? Map.of() : choice.rates();
+        return rates.size() > 1 && rates.get(route) instanceof Long rate
+                ? String.format(
+                        Locale.ROOT,
+                        "%s, best of %d paths, %,d Mbit/s",
+                        host,
+                        rates.size(),
+                        rate * Byte.SIZE / 1_000_000)
+                : "its own address can be reached from here";
     }
 
     private String whyRelayed() {
@@ -390,7 +419,8 @@ final class Link implements Underlay.Carrier {
         return remote;
     }
 
-    @Nullable String machineHost() {
+    @Nullable
+    String machineHost() {
         return machineHost;
     }
 

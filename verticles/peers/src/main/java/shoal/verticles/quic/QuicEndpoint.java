@@ -254,6 +254,7 @@ public final class QuicEndpoint implements Peers {
     private void ping() {
         noticeSleep();
         pingNow();
+        routing.lookForCables();
         strangerLog.summarise(System.nanoTime());
     }
 
@@ -581,6 +582,7 @@ public final class QuicEndpoint implements Peers {
         boolean alone = hints.size() == 1
                 && hints.getFirst().peer() == null
                 && !routing.dialler().isRacing(id)
+                && !routing.prefersLinks()
                 && routing.routesTo(Mark.of(id, Hash256.ZERO)).isEmpty()
                 && !routing.relays().isPending();
         Future<QuicPeer> made =

@@ -24,7 +24,7 @@ import shoal.verticles.peer.Reach;
 
 /**
  * One attempt to reach a peer on all hints and relays side by side. Each makes its own TLS handshake, and only a connection with the
- * right id says hello. A process that has relays dials hints on a {@link Link} first, so that the connection can change its route
+ * right id says hello. A member, or a process that has relays, dials hints on a {@link Link} first, so that the connection can change its route
  * later; plain QUIC follows for peers that know no links. On the endpoint's event loop.
  */
 final class Race {
@@ -35,6 +35,10 @@ final class Race {
     private static final long LOOPBACK_LEAD_MILLIS = 250;
 
     private static final long PLAIN_AFTER_MILLIS = 300;
+
+    /** A stall of Wi-Fi must not leave two members with a connection that cannot move. */
+    private static final long MEMBERS_PLAIN_AFTER_MILLIS = 800;
+
     private static final long TCP_AFTER_MILLIS = 1500;
 
     /** An early packet to a router can spoil the hole punching, so public hints wait while a relay may know the peer. */
@@ -140,7 +144,7 @@ final class Race {
         }
         Mark peer = mark;
         if (peer == null
-                || relays.isEmpty() && !routing.relays().isPending()
+                || relays.isEmpty() && !routing.relays().isPending() && !routing.prefersLinks()
                 || address.getAddress().isLoopbackAddress()
                 || !dialler.isInReach(address)) {
             handshake(hint, address, null);
@@ -149,7 +153,7 @@ final class Race {
         Runnable dial = () -> {
             Link link = newLink(peer, new Route.Direct(Ip.endpoint(address)));
             handshake(hint, link.alias(), link);
-            after(PLAIN_AFTER_MILLIS, () -> {
+            after(routing.prefersLinks() ? MEMBERS_PLAIN_AFTER_MILLIS : PLAIN_AFTER_MILLIS, () -> {
                 if (dialling.stream().noneMatch(Link::isHeard) && ready.isEmpty() && !greets) {
                     handshake(hint, address, null);
                 } else {

@@ -5,6 +5,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.net.QuicConnection;
+import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -32,6 +33,7 @@ final class Routing {
     private final QuicEndpoint endpoint;
     private final ContextInternal loop;
     private final Hash256 salt;
+    private final boolean isMember;
     private final Mark mark;
     private final Underlay underlay;
     private final Tunnels tunnels;
@@ -51,6 +53,7 @@ final class Routing {
         this.endpoint = endpoint;
         this.loop = loop;
         salt = settings.bind() == null ? Seal.newKey() : Hash256.ZERO;
+        isMember = settings.bind() != null && settings.admission() != null;
         mark = Mark.of(endpoint.nodeId(), salt);
         underlay = new Underlay(loop, this::received);
         tunnels = new Tunnels(loop, underlay);
@@ -134,7 +137,8 @@ final class Routing {
         return routes;
     }
 
-    @Nullable RelayAccess relay(Route route) {
+    @Nullable
+    RelayAccess relay(Route route) {
         if (server != null && route.equals(server.route())) {
             return server;
         }
@@ -147,7 +151,8 @@ final class Routing {
     }
 
     /** The link that carries a connection; null for plain QUIC. */
-    @Nullable Link linkOf(QuicConnection connection) {
+    @Nullable
+    Link linkOf(QuicConnection connection) {
         InetSocketAddress remote = Ip.literal(Greeting.remote(connection));
         return remote != null && underlay.carrier(remote) instanceof Link link ? link : null;
     }
@@ -166,6 +171,13 @@ final class Routing {
         relaysChanged();
     }
 
+    /** Java hears of no cable that is plugged in, so this is called at intervals. */
+    void lookForCables() {
+        if (!links.all().isEmpty()) {
+            readInterfaces();
+        }
+    }
+
     private void readInterfaces() {
         InetAddress bound = underlay.local().getAddress();
         if (!bound.isAnyLocalAddress()) {
@@ -175,8 +187,10 @@ final class Routing {
         loop.executeBlocking(Ip::ofThisMachine, false)
                 .onFailure(failure -> LOG.debug("this machine's addresses are unknown: {}", failure.toString()))
                 .onSuccess(found -> {
-                    interfaces = found;
-                    relaysChanged();
+                    if (!found.equals(interfaces)) {
+                        interfaces = found;
+                        relaysChanged();
+                    }
                 });
     }
 
@@ -198,7 +212,7 @@ final class Routing {
                 .toList();
     }
 
-    /** Those addresses at which another process can be: no names, groups or aliases, and loopback only for a socket on it. */
+    /** Those addresses at which another process can be: no names, groups or aliases, and loopback or link-local ones only beside one of their kind. */
     List<Endpoint> probeable(List<Endpoint> addresses) {
         var kept = new ArrayList<Endpoint>();
         for (Endpoint each : addresses) {
@@ -209,7 +223,10 @@ final class Routing {
                     && switch (AddressScope.of(address.getAddress().getAddress())) {
                         case LOOPBACK -> onLoopback;
                         case PRIVATE, SHARED, PUBLIC -> !onLoopback;
-                        case LINK_LOCAL, NONE -> false;
+                        case LINK_LOCAL ->
+                            address.getAddress() instanceof Inet4Address
+                                    && interfaces.stream().anyMatch(InetAddress::isLinkLocalAddress);
+                        case NONE -> false;
                     }) {
                 kept.add(Ip.endpoint(address));
             }
@@ -250,6 +267,11 @@ final class Routing {
     Future<Void> closeSockets() {
         tunnels.close();
         return dialler.close();
+    }
+
+    /** Whether it dials on links without any relay too: a swarm's machine may get a cable at any time. */
+    boolean prefersLinks() {
+        return isMember && underlay.local().getAddress().isAnyLocalAddress();
     }
 
     boolean isOnLoopback() {
