@@ -43,7 +43,7 @@ public final class Courtesy implements Machine<Courtesy.Input, Courtesy.Effect> 
     /**
      * What the system tells. Other programs are all but Shoal's own processes.
      *
-     * @param cores that this process may compute on
+     * @param cores all logical processors. Other programs fill those without a computing thread before they cost one
      * @param otherCores how many of them other programs have kept busy since the last sample, on average
      * @param spareBytes what a program can still take without evicting weights
      * @param otherBytes what other programs have

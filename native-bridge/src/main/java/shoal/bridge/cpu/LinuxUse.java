@@ -20,8 +20,6 @@ final class LinuxUse implements SystemUse {
 
     private final Path root;
     private BitSet allowed = new BitSet();
-    private BitSet cpus = new BitSet();
-    private int cores;
 
     LinuxUse(Path root) {
         this.root = root;
@@ -45,16 +43,17 @@ final class LinuxUse implements SystemUse {
                     ticks += isLowered ? 0 : Long.parseLong(fields[1]) + Long.parseLong(fields[3]);
                 }
             }
-            if (!online.equals(cpus)) {
-                cpus = online;
-                cores = Cores.among(online.cardinality());
-            }
+
             Map<String, String> memory = table(root.resolve("proc/meminfo"));
             long total = bytes(memory, "MemTotal");
             long available = bytes(memory, "MemAvailable");
             // Mapped weights count as available, though they are in use.
             return inGroups(new Reading(
-                    cores, ticks * TICK_NANOS, total, available - bytes(self, "RssFile"), total - available));
+                    online.cardinality(),
+                    ticks * TICK_NANOS,
+                    total,
+                    available - bytes(self, "RssFile"),
+                    total - available));
         } catch (NumberFormatException | IndexOutOfBoundsException imitated) {
             throw new IOException("/proc has another form than that of Linux", imitated);
         }

@@ -2,6 +2,7 @@ package shoal.bridge.cpu;
 
 import com.sun.management.OperatingSystemMXBean;
 import java.io.IOException;
+import java.lang.foreign.ValueLayout;
 import java.lang.management.ManagementFactory;
 
 /** Reads the load that the JDK has from host_statistics, and the kernel's own verdict on its memory. */
@@ -14,14 +15,28 @@ final class MacUse implements SystemUse {
 
     @Override
     public Reading read() throws IOException {
+        return read(0);
+    }
+
+    @Override
+    public Reading read(long heldBytes) throws IOException {
         var system = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
         long now = System.nanoTime();
         // The load is that since the last call.
         busyNanos += (long) (Math.max(0, system.getCpuLoad()) * system.getAvailableProcessors() * (now - readNanos));
         readNanos = now;
-        long total = system.getTotalMemorySize();
-        long free = total / 100 * MacCores.number(MacCores::sysctl, "kern.memorystatus_level");
-        boolean warns = MacCores.number(MacCores::sysctl, "kern.memorystatus_vm_pressure_level") >= WARNING;
-        return new Reading(Cores.count(), busyNanos, total, warns ? 0 : free == 0 ? total : free, total - free);
+        return reading(
+                MacCores::sysctl, system.getAvailableProcessors(), busyNanos, system.getTotalMemorySize(), heldBytes);
+    }
+
+    /** Programs have the anonymous and the compressed pages. kern.memorystatus_level would not do, since it counts active pages as free. */
+    static Reading reading(MacCores.Sysctl sysctl, int processors, long busyNanos, long totalBytes, long heldBytes)
+            throws IOException {
+        long taken = heldBytes
+                + (long) MacCores.number(sysctl, "vm.page_pageable_internal_count")
+                        * MacCores.number(sysctl, "hw.pagesize")
+                + sysctl.read("vm.compressor_bytes_used").get(ValueLayout.JAVA_LONG_UNALIGNED, 0);
+        boolean warns = MacCores.number(sysctl, "kern.memorystatus_vm_pressure_level") >= WARNING;
+        return new Reading(processors, busyNanos, totalBytes, warns ? 0 : totalBytes - taken, taken);
     }
 }

@@ -7,7 +7,7 @@ import shoal.bridge.library.Windows;
 /** What the system tells of the use of its processors and its memory. Its methods block, and are for one thread at a time. */
 public interface SystemUse {
     /**
-     * @param cores that this process may compute on
+     * @param cores the logical processors that this process may run on, efficiency cores and second hardware threads included
      * @param busyNanos the processor time of all programs on them, since some instant
      * @param spareBytes what a program can still take without evicting what this process has mapped
      * @param takenBytes what all programs have, this one included
@@ -15,6 +15,11 @@ public interface SystemUse {
     record Reading(int cores, long busyNanos, long totalBytes, long spareBytes, long takenBytes) {}
 
     Reading read() throws IOException;
+
+    /** @param heldBytes the loaded layers, for a system that cannot tell mapped weights from other cached files */
+    default Reading read(long heldBytes) throws IOException {
+        return read();
+    }
 
     /** Whether all of a process's processor time is part of {@link Reading#busyNanos}. */
     default boolean counts(long pid) {

@@ -28,7 +28,7 @@ final class WindowsUse implements SystemUse {
             var system = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
             long total = system.getTotalMemorySize();
             long free = system.getFreeMemorySize();
-            return new Reading(Cores.count(), busy * UNIT_NANOS, total, free, total - free);
+            return new Reading(system.getAvailableProcessors(), busy * UNIT_NANOS, total, free, total - free);
         }
     }
 }

@@ -12,8 +12,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.courtesy.Courtesy;
 
 /**
  * The topologies are rebuilt from figures that the machines' owners have published on GitHub; none is a raw dump. Each test says what was
@@ -125,5 +130,61 @@ class CoresTest {
     private void write(String file, String line) throws IOException {
         Files.createDirectories(root.resolve(file).getParent());
         Files.writeString(root.resolve(file), line + "\n");
+    }
+
+    /** Each has so many logical processors and computing threads. Its other programs are what a desktop does in the background, and then a build. */
+    @ParameterizedTest
+    @CsvSource({
+        "M4, 10, 4, 3.3, 4",
+        "Core i7-12700H, 20, 6, 8, 6",
+        "Ryzen 9 7950X, 32, 16, 7, 16",
+        "Raspberry Pi 5, 4, 4, 1, 2"
+    })
+    void otherProgramsFillTheIdleProcessorsFirst(String name, int processors, int threads, double background, int left)
+            throws IOException {
+        write("proc/self/status", "Cpus_allowed_list:\t0-" + (processors - 1));
+        write("proc/self/stat", "1 (java) S" + " 0".repeat(20));
+        write("proc/meminfo", "MemTotal: 1000 kB");
+        write(
+                "proc/stat",
+                IntStream.range(0, processors)
+                        .mapToObj(cpu -> "cpu" + cpu + " 0 0 0 0")
+                        .collect(Collectors.joining("\n")));
+        int seen = new LinuxUse(root).read().cores();
+        assertEquals(left, threadsBeside(background, seen, threads), name);
+        assertEquals(1, threadsBeside(processors - 1, seen, threads), name);
+    }
+
+    private static int threadsBeside(double others, int processors, int threads) {
+        return new Courtesy(threads)
+                        .handle(
+                                new Courtesy.Input.Measured(
+                                        new Courtesy.Sample(processors, others, 1000, 900, 0), true),
+                                3_000_000_000L)
+                        .stream()
+                        .mapToInt(effect -> Math.clamp((long) ((Courtesy.Effect.Limit) effect).cores(), 1, threads))
+                        .findFirst()
+                        .orElse(threads);
+    }
+
+    @Test
+    void aMacsProgramsCountBeforeTheyAreCompressed() throws IOException {
+        Map<String, Long> values = Map.of(
+                "hw.pagesize",
+                16_384L,
+                "vm.page_pageable_internal_count",
+                5L << 16,
+                "vm.compressor_bytes_used",
+                1L << 30,
+                "kern.memorystatus_level",
+                80L);
+        assertEquals(
+                new SystemUse.Reading(10, 0, 16L << 30, 1L << 30, 15L << 30),
+                MacUse.reading(
+                        name -> MemorySegment.ofArray(new long[] {values.getOrDefault(name, 0L)}),
+                        10,
+                        0,
+                        16L << 30,
+                        9L << 30));
     }
 }

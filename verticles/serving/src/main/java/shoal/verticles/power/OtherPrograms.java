@@ -57,7 +57,7 @@ final class OtherPrograms {
 
     /** @param heldBytes the loaded layers, which stand for this process's memory where the system does not tell that */
     Courtesy.Sample sample(long heldBytes, long nowNanos) throws IOException {
-        SystemUse.Reading now = system.read();
+        SystemUse.Reading now = system.read(heldBytes);
         long busy = last == null ? 0 : now.busyNanos() - last.busyNanos();
         own.computeIfAbsent(self, clocks::busyNanos);
         for (Map.Entry<Long, Long> process : own.entrySet()) {
