@@ -49,7 +49,7 @@ public record KernelChoice(KernelProvider provider, String why, List<String> fas
     }
 
     /**
-     * Opens what the settings name. If they name nothing, it opens the fastest GPU that passes its trial and beats the CPU, or else the
+     * Opens what the settings name. If they name nothing, it opens all GPUs that pass their trial and beat the CPU, the fastest first, or else the
      * CPU's fastest kernels. These also take the layers that do not fit a device, and stand in for one that fails its trial.
      *
      * @throws IllegalArgumentException if other named kernels can't be used
@@ -84,12 +84,8 @@ public record KernelChoice(KernelProvider provider, String why, List<String> fas
                 ? verdicts.entrySet().stream()
                         .filter(each -> each.getValue().fault().isEmpty())
                         .toList()
-                : verdicts.entrySet().stream()
-                        .filter(each -> each.getValue().beatsTheCpu())
-                        .max(Comparator.comparingDouble(each -> each.getValue().gain()))
-                        .stream()
-                        .toList();
-        if (!chosen.isEmpty()) {
+                : paying(verdicts);
+        for (; !chosen.isEmpty(); chosen = chosen.subList(0, named ? 0 : chosen.size() - 1)) {
             String ids = chosen.stream().map(Map.Entry::getKey).collect(Collectors.joining(","));
             DeviceVerdict verdict = chosen.getFirst().getValue();
             try {
@@ -108,6 +104,22 @@ public record KernelChoice(KernelProvider provider, String why, List<String> fas
         Opened cpu = openNamed(new KernelSettings(KernelSettings.CPU, settings.threads()));
         notes.addFirst(cpu.why());
         return new Opened(cpu.kernels(), cpu.provider(), String.join("; ", notes));
+    }
+
+    /** One GPU may show up under two back ends, so only the back end of the fastest is used. */
+    private static List<Map.Entry<String, DeviceVerdict>> paying(Map<String, DeviceVerdict> verdicts) {
+        List<Map.Entry<String, DeviceVerdict>> all = verdicts.entrySet().stream()
+                .filter(each -> each.getValue().beatsTheCpu())
+                .sorted(Comparator.comparingDouble(each -> -each.getValue().gain()))
+                .toList();
+        return all.stream()
+                .filter(each ->
+                        backendOf(each.getKey()).equals(backendOf(all.getFirst().getKey())))
+                .toList();
+    }
+
+    private static String backendOf(String device) {
+        return device.replaceFirst("\\d+$", "");
     }
 
     private static Opened openNamed(KernelSettings settings) {

@@ -13,11 +13,22 @@ import shoal.bridge.kernel.scalar.ScalarProvider;
 /** Which of the tried devices computes. */
 class KernelChoiceTest {
     private static final Map<String, DeviceVerdict> VERDICTS = Map.of(
-            "gpu:slow", new DeviceVerdict("", 0.8, 9, 1),
-            "gpu:quick", new DeviceVerdict("", 2, 5, 1),
-            "gpu:quickest", new DeviceVerdict("", 6, 30, 1),
-            "gpu:gone", new DeviceVerdict("", 6, 30, 1),
-            "gpu:wrong", DeviceVerdict.faulty("it is wrong"));
+            "gpu:slow",
+            new DeviceVerdict("", 0.8, 9, 1),
+            "gpu:quick",
+            new DeviceVerdict("", 2, 5, 1),
+            "gpu:quickest",
+            new DeviceVerdict("", 6, 30, 1),
+            "gpu:gone",
+            new DeviceVerdict("", 6, 30, 1),
+            "gpu:0",
+            new DeviceVerdict("", 2, 5, 1),
+            "gpu:1",
+            new DeviceVerdict("", 7, 30, 1),
+            "gpu:2",
+            new DeviceVerdict("", 1, 1, 1),
+            "gpu:wrong",
+            DeviceVerdict.faulty("it is wrong"));
 
     private record Gpus(String name, int speed, Readiness readiness, List<DeviceInfo> devices, List<String> faults)
             implements TriedProvider {
@@ -38,13 +49,14 @@ class KernelChoiceTest {
     @ParameterizedTest
     @CsvSource({
         ", quick wrong quickest, gpu:quickest",
+        ", 0 1 2 quickest, 'gpu:1,gpu:0'",
         ", slow wrong, cpu",
         ", gone, cpu",
         "gpu:slow, slow quick, gpu:slow",
         "gpu:wrong, wrong quick, cpu",
         "cpu, quick, cpu"
     })
-    void takesTheFastestThatIsRight(@Nullable String named, String devices, String expected) {
+    void takesThoseOfOneBackEndThatAreRightAndPay(@Nullable String named, String devices, String expected) {
         var gpus = new Gpus(
                 "gpu",
                 1,

@@ -41,7 +41,7 @@ public final class Ggml {
     private final Map<String, List<GgmlDevice>> devices = new HashMap<>();
     private final String version;
 
-    /** @throws IllegalArgumentException if it does not load, or is of another version */
+    /** @throws IllegalArgumentException if it does not load, is too old, or lacks a function */
     public static Ggml load(GgmlFiles files) {
         return LOADED.computeIfAbsent(files.base(), _ -> new Ggml(files));
     }
@@ -59,8 +59,8 @@ public final class Ggml {
         // Ollama's build has no version. The functions then show whether it is new enough.
         Matcher number = VERSION.matcher(has(Fn.VERSION) ? text(Fn.VERSION) : "");
         version = number.lookingAt() ? number.group() : "";
-        String range = ", and Shoal needs ggml " + OLDEST + " or a later 0.x";
-        if (!version.isEmpty() && (compareTo(OLDEST) < 0 || compareTo("1.0.0") >= 0)) {
+        String range = ", and Shoal needs ggml " + OLDEST + " or later";
+        if (!version.isEmpty() && compareTo(OLDEST) < 0) {
             throw new IllegalArgumentException(files.base() + " is " + name() + range);
         }
         for (Fn function : Fn.values()) {

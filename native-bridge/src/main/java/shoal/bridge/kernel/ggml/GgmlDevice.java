@@ -42,11 +42,19 @@ public record GgmlDevice(Ggml ggml, String backend, int index, long address) {
 
     /** Whether it shares the host's memory, and may read a mapped file through VK_EXT_external_memory_host. ggml does not promise that. */
     public boolean mayImportFiles() {
-        return backend.equals("vulkan") && !hasOwnMemory() && ggml.compareTo(Ggml.WITH_VULKAN_IMPORT) >= 0;
+        return backend.equals("vulkan")
+                && !hasOwnMemory()
+                && reservedBytes() == 0
+                && ggml.compareTo(Ggml.WITH_VULKAN_IMPORT) >= 0;
     }
 
     boolean hasOwnMemory() {
         return !mapsFiles() && ggml.call(Fn.BACKEND_DEV_TYPE, address) == DEDICATED_GPU;
+    }
+
+    /** As {@link ReservedMemory}. Weights are copied there, since a mapped file would leave it empty. */
+    long reservedBytes() {
+        return mapsFiles() || hasOwnMemory() ? 0 : ReservedMemory.of(memory()[1]);
     }
 
     boolean supports(long node) {

@@ -32,10 +32,9 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
     public static final String CPU = "cpu";
 
     private static final Pattern LIBRARY =
-            Pattern.compile("(?:lib)?ggml-([a-z0-9]+)(?:-[\\w.]+)?(?:\\.0)?\\.(?:so|dylib|dll)(?:\\.0)?");
+            Pattern.compile("(?:lib)?ggml-([a-z0-9]+)(?:-[\\w.]+)?(?:\\.\\d+)?\\.(?:so|dylib|dll)(?:\\.\\d+)?");
 
-    /** Debian and Homebrew keep back ends apart from the base library. */
-    private static final List<String> BACKEND_FOLDERS = List.of(".", "ggml/backends0", "../libexec", "../bin");
+    private static final Pattern MAJOR_VERSION = Pattern.compile("[^.]+(?:\\.so)?\\.(\\d+)[.\\d]*(?:dylib)?");
 
     /** Ollama has a folder for each GPU back end. */
     private static final Pattern OLLAMA_FOLDER = Pattern.compile("(vulkan|cuda|rocm)(_\\w+)?");
@@ -52,8 +51,7 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
     public static List<GgmlFiles> find(Map<String, String> environment, Consumer<String> passedOver) {
         String named = environment.getOrDefault(VARIABLE, "");
         return (named.isBlank() ? usualFolders(environment) : paths(named).flatMap(GgmlFiles::around))
-                .map(GgmlFiles::in)
-                .filter(Objects::nonNull)
+                .flatMap(GgmlFiles::in)
                 .distinct()
                 .map(files -> named.isBlank() ? files.trusted(passedOver) : files)
                 .filter(Objects::nonNull)
@@ -123,24 +121,31 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
         });
     }
 
-    private static @Nullable GgmlFiles in(Path folder) {
-        return Stream.of(
-                        "libggml-base.so.0",
-                        "libggml-base.so",
-                        "libggml-base.0.dylib",
-                        "libggml-base.dylib",
-                        "ggml-base.dll")
-                .map(folder::resolve)
-                .filter(Files::isRegularFile)
-                .findFirst()
-                .map(base -> beside(real(base)))
-                .orElse(null);
+    /** A folder may have several major versions side by side. */
+    private static Stream<GgmlFiles> in(Path folder) {
+        return list(folder)
+                .filter(file -> {
+                    Matcher name = LIBRARY.matcher(file.getFileName().toString());
+                    return name.matches() && name.group(1).equals("base") && Files.isRegularFile(file);
+                })
+                .map(file -> real(file))
+                .distinct()
+                .map(GgmlFiles::beside);
+    }
+
+    /** Empty if the file's name has none. */
+    private static String majorVersion(Path file) {
+        Matcher number = MAJOR_VERSION.matcher(file.getFileName().toString());
+        return number.matches() ? number.group(1) : "";
     }
 
     private static GgmlFiles beside(Path base) {
         Map<String, List<Path>> backends = new TreeMap<>();
+        String major = majorVersion(base);
+        // Debian and Homebrew keep back ends apart from the base library.
         Stream.concat(
-                        BACKEND_FOLDERS.stream().map(base::resolveSibling),
+                        Stream.of(".", "ggml/backends" + (major.isEmpty() ? "0" : major), "../libexec", "../bin")
+                                .map(base::resolveSibling),
                         list(base.resolveSibling("."))
                                 .filter(each -> OLLAMA_FOLDER
                                         .matcher(each.getFileName().toString())
@@ -148,7 +153,9 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
                 .flatMap(GgmlFiles::list)
                 .forEach(file -> {
                     Matcher name = LIBRARY.matcher(file.getFileName().toString());
-                    if (name.matches() && !Set.of("base", "blas", "rpc").contains(name.group(1))) {
+                    if (name.matches()
+                            && !Set.of("base", "blas", "rpc").contains(name.group(1))
+                            && (major.isEmpty() || List.of("", major).contains(majorVersion(real(file))))) {
                         backends.computeIfAbsent(name.group(1), _ -> new ArrayList<>())
                                 .add(real(file));
                     }

@@ -51,12 +51,19 @@ public final class GgmlKernels implements Kernels {
             main = opened;
             host = device.isProcessor() ? opened : openHost();
             name = thread.call(() -> device.id() + " (" + device.info().name() + ")");
-            memory = thread.call(
-                    () -> new DeviceMemory(device.isProcessor() ? 0 : opened.room(), device.hasOwnMemory()));
+            memory = thread.call(() -> memoryOf(opened));
         } catch (RuntimeException failure) {
             thread.close();
             throw failure;
         }
+    }
+
+    private static DeviceMemory memoryOf(Backend backend) {
+        long room = backend.device.isProcessor() ? 0 : backend.room();
+        long reserved = backend.device.reservedBytes();
+        return backend.device.hasOwnMemory()
+                ? new DeviceMemory(room, true)
+                : new DeviceMemory(room, false, Math.min(room, reserved - DeviceMemory.desktopReserve(reserved)));
     }
 
     private static GgmlDevice find(Ggml ggml, String backend, int index) {

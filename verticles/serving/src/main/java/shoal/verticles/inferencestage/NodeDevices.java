@@ -3,7 +3,6 @@ package shoal.verticles.inferencestage;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.bridge.kernel.DeviceInfo;
-import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.TriedProvider;
@@ -23,8 +22,7 @@ final class NodeDevices {
 
     /** The memory that GPUs add to the machine's. */
     long dedicatedBytes() {
-        DeviceMemory memory = opened.kernels().deviceMemory();
-        return memory.dedicated() ? memory.bytes() : 0;
+        return opened.kernels().deviceMemory().addedBytes();
     }
 
     Offloading offloading() {
