@@ -12,8 +12,11 @@ public final class Abilities {
     /** It runs some of its loaded layers as a stage, and copies KV pages between stages. */
     public static final String SECTIONS = "sections";
 
+    /** It counts large embedding tables as lying on its disk. */
+    public static final String TABLES = "tables";
+
     /** Those of this version. */
-    public static final List<String> LISTED = List.of(OVERLAYS, IDEFICS, SECTIONS, "Q1_0", "Q2_0", "NVFP4");
+    public static final List<String> LISTED = List.of(OVERLAYS, IDEFICS, SECTIONS, TABLES, "Q1_0", "Q2_0", "NVFP4");
 
     private Abilities() {}
 }

@@ -12,7 +12,7 @@ public final class LayerWeights {
     /**
      * Some layers, with the embedding where they are the first and the output head where they are the last.
      *
-     * @param memoryBytes of all its tensors
+     * @param memoryBytes of its tensors, as {@link TensorPlaces#memoryBytes}
      * @param tokenBytes of those that each token passes: all but the embedding, of which it takes one row
      */
     public record Part(LayerRange layers, long memoryBytes, long tokenBytes) {}
@@ -30,13 +30,13 @@ public final class LayerWeights {
             }
             int layer = places.layerOf(tensor.name());
             if (layer >= 0) {
-                memory[layer] += tensor.sizeBytes();
+                memory[layer] += places.memoryBytes(tensor);
                 continue;
             }
             boolean first = places.belongs(tensor.name(), true, false);
             boolean last = places.belongs(tensor.name(), false, true);
-            memory[0] += first ? tensor.sizeBytes() : 0;
-            memory[count - 1] += last && (count > 1 || !first) ? tensor.sizeBytes() : 0;
+            memory[0] += first ? places.memoryBytes(tensor) : 0;
+            memory[count - 1] += last && (count > 1 || !first) ? places.memoryBytes(tensor) : 0;
         }
         var parts = new ArrayList<Part>();
         for (int layer = 0; layer < count; layer++) {
@@ -64,8 +64,8 @@ public final class LayerWeights {
                 if (places.layerOf(name) < 0
                         && places.belongs(name, true, false)
                         && places.belongs(name, false, true)) {
-                    ends += tensor.sizeBytes();
-                    all += places.belongs(name, false, false) ? tensor.sizeBytes() : 0;
+                    ends += places.memoryBytes(tensor);
+                    all += places.belongs(name, false, false) ? places.memoryBytes(tensor) : 0;
                 }
             }
             return new Shared(ends, all);
@@ -96,6 +96,15 @@ public final class LayerWeights {
             parts.add(new Part(shard.layers(), shard.size(), layers + head));
         }
         return parts;
+    }
+
+    /** What these layers need of a file, but not in memory. */
+    public static long bytesOnDisk(Gguf file, LayerRange layers) {
+        var places = new TensorPlaces(file);
+        return file.tensors().stream()
+                .filter(tensor -> places.staysOnDisk(tensor) && places.isNeeded(tensor.name(), layers))
+                .mapToLong(tensor -> tensor.sizeBytes() - places.memoryBytes(tensor))
+                .sum();
     }
 
     /** Bytes that a token passes in these layers of a model or a shard, as {@link Part#tokenBytes}. */

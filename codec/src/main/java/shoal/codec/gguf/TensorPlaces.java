@@ -12,6 +12,9 @@ public final class TensorPlaces {
     private static final String EMBEDDING = "token_embd.weight";
     private static final String PER_LAYER_TABLE = "per_layer_token_embd.weight";
 
+    /** Of a table, memory is planned for so much, which holds the rows of frequent tokens. */
+    private static final long CACHED_TABLE_BYTES = 64L << 20;
+
     private final int blocks;
     private final int layers;
     private final int ngramLayer;
@@ -91,9 +94,22 @@ public final class TensorPlaces {
         return layer >= 0 ? range.contains(layer) : belongs(name, range.first() == 0, range.last() >= layers - 1);
     }
 
+    private boolean isTable(String name) {
+        return name.equals(PER_LAYER_TABLE) || name.equals(EMBEDDING) && !tied;
+    }
+
+    /** Whether it is a large table, whose rows are read from the disk as tokens need them. */
+    public boolean staysOnDisk(TensorInfo tensor) {
+        return isTable(tensor.name()) && tensor.sizeBytes() > CACHED_TABLE_BYTES;
+    }
+
+    public long memoryBytes(TensorInfo tensor) {
+        return staysOnDisk(tensor) ? CACHED_TABLE_BYTES : tensor.sizeBytes();
+    }
+
     /** The layer in which each token reads all of a tensor, or -1: it reads one row of a table, and nothing of a draft block. */
     int passedIn(String name) {
-        if (name.equals(PER_LAYER_TABLE) || (name.equals(EMBEDDING) && !tied) || isOfDraftBlock(name)) {
+        if (isTable(name) || isOfDraftBlock(name)) {
             return -1;
         }
         int layer = layerOf(name);

@@ -8,6 +8,9 @@ import shoal.codec.gguf.MetadataValue.Array;
 
 /** The tensors and keys of Qwen's vision families, and of those with Gated DeltaNet layers. */
 final class QwenBlueprints {
+    /** The recipe whose n-gram table is several times the rest, as in the published models. */
+    static final String WITH_LARGE_TABLE = "qwen4exp-table-6b";
+
     private static final int FULL_ATTENTION_INTERVAL = 4;
     private static final int TAPS = 4;
 
@@ -97,7 +100,7 @@ final class QwenBlueprints {
 
     /** Two hash heads each for pairs and triples of tokens. */
     private static void ngrams(Blueprint b, int layer) {
-        int rows = b.recipe.vocabulary() - 1;
+        int rows = b.recipe.name().equals(WITH_LARGE_TABLE) ? 5_000_001 : b.recipe.vocabulary() - 1;
         int wide = STREAMS * b.hidden;
         b.keys.put("ple.layers", Array.ofInts(layer));
         b.number("ple.ngram_size", 3);

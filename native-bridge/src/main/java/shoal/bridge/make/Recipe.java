@@ -262,8 +262,25 @@ public record Recipe(
             dense("olmo2-1b", Family.OLMO2, 16, 2048, 16, 16, 128, 8192, 100_352, 4096, 5e5f, false),
             dense("muse-glimmer-30b", Family.MUSE_GLIMMER, 52, 6656, 32, 2, 128, 19_968, 202_048, 131_072, 5e5f, false),
             mixture("qwen35moe-1b", Family.QWEN35MOE, 8, 8, 2, 256, 512, 64, 4, 512),
+            new Recipe(
+                    "qwen35moe-35b",
+                    Family.QWEN35MOE,
+                    40,
+                    2048,
+                    16,
+                    2,
+                    256,
+                    512,
+                    248_320,
+                    262_144,
+                    1e7f,
+                    256,
+                    8,
+                    512,
+                    false),
             mixture("qwen3next-1b", Family.QWEN3NEXT, 8, 8, 2, 256, 512, 64, 4, 512),
             mixture("qwen4exp-1b", Family.QWEN4EXP, 8, 8, 2, 256, 512, 64, 4, 512),
+            mixture(QwenBlueprints.WITH_LARGE_TABLE, Family.QWEN4EXP, 8, 8, 2, 256, 512, 64, 4, 512),
             mixture("qwen3vlmoe-1b", Family.QWEN3VLMOE, 6, 16, 2, 128, 768, 64, 4, 0),
             mixture("gemma4-moe-1b", Family.GEMMA4, 12, 8, 4, 256, 704, 32, 2, 0),
             mixture("deepseek2-1b", Family.DEEPSEEK2, 10, 16, 1, 128, 512, 64, 4, 512),
@@ -291,6 +308,25 @@ public record Recipe(
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException("there is no model like '" + name + "'; there are "
                         + String.join(", ", all().stream().map(Recipe::name).toList())));
+    }
+
+    public Recipe withLayers(int count) {
+        return new Recipe(
+                name + "-" + count + "-layers",
+                family,
+                count,
+                hidden,
+                heads,
+                kvHeads,
+                headSize,
+                feedForward,
+                vocabulary,
+                context,
+                ropeBase,
+                experts,
+                expertsUsed,
+                sharedFeedForward,
+                tied);
     }
 
     private static Recipe dense(

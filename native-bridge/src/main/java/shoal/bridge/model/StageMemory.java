@@ -4,7 +4,6 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.pipeline.MemoryAccount;
 
@@ -30,7 +29,7 @@ public record StageMemory(long weightsBytes, long cacheBytesPerToken, long snaps
         var places = new TensorPlaces(header);
         long bytes = header.tensors().stream()
                 .filter(tensor -> places.isNeeded(tensor.name(), range))
-                .mapToLong(TensorInfo::sizeBytes)
+                .mapToLong(places::memoryBytes)
                 .sum();
         CacheShape shape = layout.cacheWithDraft(range, cacheType);
         return new StageMemory(bytes, shape.bytesPerPosition(), shape.snapshotBytes());

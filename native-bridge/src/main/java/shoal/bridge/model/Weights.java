@@ -14,6 +14,7 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.scalar.ScalarOperations;
+import shoal.bridge.library.ScatteredReads;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
@@ -21,6 +22,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.gguf.TensorPlaces;
 
 /** Hands a source's tensors to kernels, each checked by name, shape and type first. */
 public final class Weights {
@@ -55,6 +57,16 @@ public final class Weights {
     /** A matrix (rows, columns), which a file writes as [columns, rows]. */
     public PreparedWeights matrix(String name, int rows, int columns) {
         return prepare(name, rows, columns, List.of((long) columns, (long) rows));
+    }
+
+    /** A {@link #matrix} in which tokens look up their rows. */
+    public PreparedWeights embeddings(String name, int rows, int columns) {
+        PreparedWeights table = matrix(name, rows, columns);
+        TensorInfo tensor = header().requiredTensor(name);
+        if (new TensorPlaces(header()).staysOnDisk(tensor)) {
+            ScatteredReads.expect(source.place(tensor));
+        }
+        return table;
     }
 
     /** Rows firstRow .. firstRow + rows - 1 of a matrix (allRows, columns), as a matrix of their own. */

@@ -74,7 +74,7 @@ final class NgramEmbedding {
         layer.add(new CacheOp.EmbedNgrams(
                 layer.part(LAST_IDS),
                 layer.stage.ids(),
-                layer.weights.matrix(TABLE, rows, size),
+                layer.weights.embeddings(TABLE, rows, size),
                 Arrays.copyOf(multipliers, length(keys)),
                 sizes,
                 offsets,

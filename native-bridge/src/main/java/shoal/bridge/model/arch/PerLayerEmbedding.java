@@ -33,7 +33,7 @@ record PerLayerEmbedding(int size) {
         ModelConfig config = stage.config;
         Slot all = stage.slot("per_layer_token_embd", size * config.layers());
         stage.add(new Op.Embed(
-                stage.weights.matrix("per_layer_token_embd.weight", config.vocabulary(), all.width()), all));
+                stage.weights.embeddings("per_layer_token_embd.weight", config.vocabulary(), all.width()), all));
         Slot projected = stage.scale(
                 stage.linear("per_layer_model_proj", embedded, all.width()), 1 / Math.sqrt(config.hidden()));
         stage.addTo(stage.scale(all, Math.sqrt(size)), stage.normRuns("per_layer_proj_norm", projected, size));

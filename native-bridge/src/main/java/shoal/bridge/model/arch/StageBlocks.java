@@ -175,7 +175,7 @@ final class StageBlocks extends Scope {
     }
 
     PreparedWeights tokenMatrix(String name) {
-        return weights.matrix(name + ".weight", config.vocabulary(), config.hidden());
+        return weights.embeddings(name + ".weight", config.vocabulary(), config.hidden());
     }
 
     /** BERT's embedding, if the range begins with it: the norm of the sum of token, token type and, if learned, position. */

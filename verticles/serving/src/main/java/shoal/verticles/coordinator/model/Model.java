@@ -291,8 +291,15 @@ public record Model(
                 ? LayerWeights.ofShards(manifest, metadataBytes)
                 : manifest.shards().stream()
                         .map(shard -> new LayerWeights.Part(
-                                shard.layers(), shard.size(), LayerWeights.tokenBytes(file.header(), shard.layers())))
+                                shard.layers(),
+                                shard.size() - bytesOnDisk(shard.layers()),
+                                LayerWeights.tokenBytes(file.header(), shard.layers())))
                         .toList();
+    }
+
+    /** As {@link LayerWeights#bytesOnDisk}. A manifest of shards does not tell it. */
+    public long bytesOnDisk(LayerRange layers) {
+        return whole == null ? 0 : LayerWeights.bytesOnDisk(whole.header(), layers);
     }
 
     public List<LayerRange> shardRanges() {

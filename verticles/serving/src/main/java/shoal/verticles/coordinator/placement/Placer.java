@@ -27,6 +27,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Abilities;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
@@ -291,10 +292,15 @@ public final class Placer {
 
     private Fitting.Cut cutOf(
             Model model, List<LayerWeights.Part> parts, List<Result.Capabilities> nodes, LinkTimes links, Wish wish) {
+        // An older node would refuse layers whose tables do not fit its memory.
+        boolean leavesTables =
+                nodes.stream().allMatch(node -> node.architectures().contains(Abilities.TABLES));
         return new Fitting.Cut(
                 parts,
                 new PlacementPlanner.Question(
-                        parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
+                        parts.stream()
+                                .map(part -> part.memoryBytes() + (leavesTables ? 0 : model.bytesOnDisk(part.layers())))
+                                .toList(),
                         candidates(model, parts, nodes),
                         endpoint.nodeId(),
                         links,
