@@ -212,18 +212,25 @@ INLINE void add_rows(int type, int count, const uint8_t *w, size_t apart, const 
 INLINE void multiply_rows(int type, int count, const uint8_t *w, int rows, int columns, const uint8_t *x, float *out, int out_stride) {
     size_t row_bytes = (size_t)(columns / BLOCK / type_parts(type)) * type_bytes(type);
     int part = rows / BAND_ROWS;
-    struct band_lanes lanes[ROW_TOKENS];
-    memset(lanes, 0, count * sizeof *lanes);
+    struct band_lanes lanes[2][ROW_TOKENS];
+    EACH(turn, 2) {
+        memset(lanes[turn], 0, count * sizeof **lanes);
+    }
+    int last = 0, last_apart = 0, bands = part + rows % BAND_ROWS;
     for (int line = -AHEAD; line < 0; line += 64) { /* what the rows themselves would ask for too late */
         EACH(r, BAND_ROWS) {
             ask(w + r * part * row_bytes + line);
         }
     }
     /* All streams take the same row where fewer are left than streams: that is rare, and saves a second copy of this code. */
-    for (int i = 0; i < part + rows % BAND_ROWS; i++) {
+    for (int i = 0; i < bands; i++) {
         int apart = i < part ? part : 0, r = i < part ? i : i + (BAND_ROWS - 1) * part;
         __asm__("" : "+r"(apart)); /* The compiler would make that second copy. */
-        add_rows(type, count, w + r * row_bytes, apart * row_bytes, w + rows * row_bytes, columns, x, lanes);
-        finish_band(lanes, BAND_ROWS, count, out + r, apart, out_stride);
+        add_rows(type, count, w + r * row_bytes, apart * row_bytes, w + rows * row_bytes, columns, x, lanes[i & 1]);
+        if (i > 0) { /* A band is finished behind the next one, or a short row would wait a tenth of its time for its own last sums. */
+            finish_band(lanes[~i & 1], BAND_ROWS, count, out + last, last_apart, out_stride);
+        }
+        last = r, last_apart = apart;
     }
+    finish_band(lanes[~bands & 1], bands > 0 ? BAND_ROWS : 0, count, out + last, last_apart, out_stride);
 }
