@@ -160,14 +160,15 @@ INLINE void value_tile(int type, int count, int vectors, const struct attention 
     }
     for (int page = from / PAGE; page * PAGE < to; page++) {
         const uint8_t *v = page_at(a, page) + a->values;
-        /* All tiles of a page prefetch another one from front to back between them. */
-        const char *ahead = (const char *)page_ahead(a, page, span) + a->values + (size_t)c * vector_bytes(type);
+        /* All tiles of a page prefetch another one from front to back between them, unless other threads have the other columns. */
+        const char *ahead = (const char *)page_ahead(a, page, span) + a->values + (size_t)(a->phase ? c / 16 : c) * vector_bytes(type);
+        size_t step = (a->phase ? size / 16 : vectors) * vector_bytes(type);
         const float *share = shares + page % RUN_PAGES * PAGE;
         for (int slot = max_of(0, from - page * PAGE), end = min_of(PAGE, to - page * PAGE); slot < end; slot++) {
 #pragma GCC unroll 4
             for (int i = 0; i < vectors; i++) {
                 if (type == CACHE_F32 || i % 2 == 0) {
-                    _mm_prefetch(ahead + (slot * vectors + i) * vector_bytes(type), _MM_HINT_T0);
+                    _mm_prefetch(ahead + slot * step + i * vector_bytes(type), _MM_HINT_T0);
                 }
                 f16s values = values_at(type, v, slot, size, c + 16 * i);
 #pragma GCC unroll 8
@@ -183,16 +184,19 @@ INLINE void value_tile(int type, int count, int vectors, const struct attention 
     }
 }
 
-/* The same for all columns. */
+INLINE int first_column(const struct attention *a) { return a->phase ? 16 * a->from : 0; }
+INLINE int end_column(const struct attention *a) { return a->phase ? 16 * a->to : a->size; }
+
+/* value_tile for all columns of this thread. */
 INLINE void value_run(int type, int count, const struct attention *a, int from, int to, const float *shares, int span, float *totals) {
-    int c = 0, vectors = vectors_for(count);
+    int c = first_column(a), end = end_column(a), vectors = vectors_for(count);
     if (from >= to) {
         return;
     }
-    for (; vectors > 1 && c + 16 * vectors <= a->size; c += 16 * vectors) {
+    for (; vectors > 1 && c + 16 * vectors <= end; c += 16 * vectors) {
         value_tile(type, count, vectors, a, c, from, to, shares, span, totals);
     }
-    for (; c < a->size; c += 16) {
+    for (; c < end; c += 16) {
         value_tile(type, count, 1, a, c, from, to, shares, span, totals);
     }
 }
@@ -216,7 +220,7 @@ struct attending {
     float *heads;           /* (count, size): the queries first, and then the sums of values */
     float *lanes;           /* (count, 16): the highest scores first, and then the sums of shares */
     float *shares;          /* (count, RUN): of the present run */
-    float *scores, *maxima;
+    float *scores, *maxima; /* Where threads share them, they become the shares and their totals. */
 };
 
 INLINE void all_scores(int type, const struct attention *a, struct attending s) {
@@ -231,7 +235,8 @@ INLINE void all_scores(int type, const struct attention *a, struct attending s) 
         }
     }
     int all_from = first_seen(a, s.count - 1) - s.start, all_to = end_seen(a, 0) - s.start;
-    for (int low = 0; low < s.span; low += RUN, s.scores += s.count * RUN) {
+    s.scores += (size_t)a->from * s.count * RUN;
+    for (int low = a->from * RUN; low < (a->phase ? a->to * RUN : s.span); low += RUN, s.scores += s.count * RUN) {
         for (int i = 0, tile; i < s.count; i += tile) {
             tile = tile_of(s.count - i);
             WITH_TILE(tile, score_run, type, a, low / PAGE, s.heads + i * a->size, s.scores + i * RUN, s.span)
@@ -254,9 +259,12 @@ INLINE void all_scores(int type, const struct attention *a, struct attending s) 
 INLINE void all_values(int type, const struct attention *a, struct attending s) {
     memset(s.heads, 0, sizeof(float) * s.count * a->size);
     memset(s.lanes, 0, sizeof(float) * s.count * PAGE);
-    for (int low = 0, high = RUN; low < s.span; low = high, high += RUN, s.scores += s.count * RUN) {
-        for (int i = 0; i < s.count; i++) {
-            soften(s.scores + i * RUN, min_of(RUN, s.span - low), s.maxima[i], s.shares + i * RUN, s.lanes + PAGE * i);
+    int step = a->phase ? PAGE : RUN; /* A few columns of a whole run would be prefetched in one burst, into a few sets of the cache. */
+    for (int low = 0, high = step; low < s.span; low = high, high += step) {
+        float *scores = s.scores + (size_t)(low / RUN) * s.count * RUN;
+        s.shares = a->phase ? scores : s.shares;
+        for (int i = 0; i < s.count && !a->phase; i++) {
+            soften(scores + i * RUN, min_of(RUN, s.span - low), s.maxima[i], s.shares + i * RUN, s.lanes + PAGE * i);
         }
         for (int i = 0, tile; i < s.count; i += tile) {
             tile = tile_of(s.count - i);
@@ -275,12 +283,41 @@ INLINE void all_values(int type, const struct attention *a, struct attending s) 
 }
 
 /* Prefetches the first run of keys or values, which no run before it does. */
-INLINE void ask_first_run(int type, const struct attention *a, int64_t offset, int span) {
+INLINE void ask_first_run(int type, const struct attention *a, int64_t offset, int first, int span) {
     for (int at = 0; at < a->size * vector_bytes(type); at += 64) {
-        for (int page = 0; page < min_of(RUN_PAGES, span / PAGE); page++) {
+        for (int page = first; page < min_of(first + RUN_PAGES, span / PAGE); page++) {
             _mm_prefetch((const char *)page_at(a, page) + offset + at, _MM_HINT_T0);
         }
     }
+}
+
+INLINE float maximum_with_sink(const struct attention *a, int query, f16s highest) {
+    float max = f_highest(highest);
+    return a->sinks != NULL && a->sinks[query % a->heads] > max ? a->sinks[query % a->heads] : max;
+}
+
+INLINE float total_with_sink(const struct attention *a, int query, const float *lanes, float max) {
+    float sum = f_tree(f_load(lanes));
+    return a->sinks == NULL ? sum : sum + f_first(f_exp(f_all(a->sinks[query % a->heads] - max)));
+}
+
+/* Turns one query's scores into shares, in their place. */
+static void all_shares(const struct attention *a, struct attending s, int query) {
+    f16s highest = f_all(-__builtin_inff());
+    for (int low = 0; low < s.span; low += RUN) {
+        const float *scores = s.scores + (size_t)low * s.count + query * RUN;
+        for (int i = 0; i < min_of(RUN, s.span - low); i += PAGE) {
+            _mm_prefetch((const char *)(scores + 4 * RUN * s.count + i), _MM_HINT_T0);
+            highest = f_max(highest, f_load(scores + i));
+        }
+    }
+    float max = maximum_with_sink(a, query, highest);
+    f_store(s.lanes, f_zero());
+    for (int low = 0; low < s.span; low += RUN) {
+        float *scores = s.scores + (size_t)low * s.count + query * RUN;
+        soften(scores, min_of(RUN, s.span - low), max, scores, s.lanes);
+    }
+    s.maxima[query] = total_with_sink(a, query, s.lanes, max);
 }
 
 INLINE void attend_to(int type, const struct attention *a, float *scratch) {
@@ -289,20 +326,27 @@ INLINE void attend_to(int type, const struct attention *a, float *scratch) {
     struct attending s = {.count = count, .start = start, .span = span, .heads = scratch};
     s.lanes = s.heads + (size_t)count * a->size;
     s.shares = s.lanes + count * PAGE;
-    s.scores = s.shares + count * RUN;
+    s.scores = a->phase ? a->shared : s.shares + count * RUN;
     s.maxima = s.scores + (size_t)count * ((span + RUN - 1) / RUN * RUN);
-    ask_first_run(type, a, a->keys, span);
-    all_scores(type, a, s);
-    ask_first_run(type, a, a->values, span);
-    for (int i = 0; i < count; i++) {
-        float max = f_highest(f_load(s.lanes + PAGE * i));
-        s.maxima[i] = a->sinks != NULL && a->sinks[i % a->heads] > max ? a->sinks[i % a->heads] : max;
+    if (a->phase == ATTEND_ALL || a->phase == ATTEND_SCORES) {
+        ask_first_run(type, a, a->keys, a->from * RUN_PAGES, span);
+        all_scores(type, a, s);
+    }
+    for (int i = a->from; i < a->to && a->phase == ATTEND_SHARES; i++) {
+        all_shares(a, s, i);
+    }
+    if (a->phase == ATTEND_SCORES || a->phase == ATTEND_SHARES) {
+        return;
+    }
+    ask_first_run(type, a, a->values, 0, a->phase ? 0 : span);
+    for (int i = 0; i < count && !a->phase; i++) {
+        s.maxima[i] = maximum_with_sink(a, i, f_load(s.lanes + PAGE * i));
     }
     all_values(type, a, s);
     for (int i = 0; i < count; i++) {
-        float sum = f_tree(f_load(s.lanes + PAGE * i)), *out = a->out + query_offset(a, i);
-        f16s inverse = f_all(1.0f / (a->sinks == NULL ? sum : sum + f_first(f_exp(f_all(a->sinks[i % a->heads] - s.maxima[i])))));
-        for (int c = 0; c < a->size; c += 16) {
+        float *out = a->out + query_offset(a, i);
+        f16s inverse = f_all(1.0f / (a->phase ? s.maxima[i] : total_with_sink(a, i, s.lanes + PAGE * i, s.maxima[i])));
+        for (int c = first_column(a); c < end_column(a); c += 16) {
             f_store(out + c, f_mul(f_load(s.heads + i * a->size + c), inverse));
         }
     }

@@ -107,10 +107,12 @@ int32_t shoal_multiply(int32_t level, int32_t layout, int32_t type, const void *
 
 int32_t shoal_attend(int32_t level, int32_t cache, const int64_t *pages, int64_t keys, int64_t values, int32_t size,
                      int32_t first_position, int32_t rows, int32_t heads, const float *queries, float *out, int32_t stride, float scale,
-                     int32_t window, float cap, const float *sinks, void *scratch) {
+                     int32_t window, float cap, const float *sinks, void *scratch, int32_t phase, int32_t from, int32_t to,
+                     void *shared) {
     struct attention block = {
         .pages = pages, .keys = keys, .values = values, .size = size, .first_position = first_position, .rows = rows, .heads = heads,
         .stride = stride, .window = window, .queries = queries, .out = out, .scale = scale, .cap = cap, .sinks = sinks,
+        .phase = phase, .from = from, .to = to, .shared = shared,
     };
     return TABLE[level]->attend(cache, &block, scratch);
 }

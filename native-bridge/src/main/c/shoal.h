@@ -12,7 +12,7 @@
 #endif
 
 /* Counts up when the meaning of an exported symbol changes; a library of another version is not used. */
-#define SHOAL_VERSION 6
+#define SHOAL_VERSION 7
 
 EXPORT int32_t shoal_version(void);
 
@@ -47,6 +47,9 @@ EXPORT int64_t shoal_scratch_bytes(int32_t columns);
 EXPORT int32_t shoal_multiply(int32_t level, int32_t layout, int32_t type, const void *w, int32_t rows, int32_t columns, const void *x,
                               int32_t tokens, float *out, int32_t out_stride, void *scratch);
 
+/* Threads can share a block: its scores by runs of 64 positions, then its shares by queries, then its values by 16 columns. */
+enum { ATTEND_ALL, ATTEND_SCORES, ATTEND_SHARES, ATTEND_VALUES };
+
 /* Bytes of scratch that shoal_attend needs for so many queries over so many positions. */
 EXPORT int64_t shoal_attend_bytes(int32_t size, int32_t queries, int32_t positions);
 
@@ -54,10 +57,12 @@ EXPORT int64_t shoal_attend_bytes(int32_t size, int32_t queries, int32_t positio
  * What AttentionBlock.java says, in the order of SumOrder.java. cache: 0 F32, 1 F16, 2 Q8_0. pages: addresses of those from the first
  * position on that is seen; keys, values: where the head's lie in each. queries, out: where the first query's begin. size: a multiple
  * of 16. sinks: of the first head, or null. scratch: aligned to 64 bytes. Returns 0, or 1 if there is no such cache.
+ * With another phase than ATTEND_ALL, it does only the part from..to-1 of that. shared: as large as scratch, and the same for all parts.
  */
 EXPORT int32_t shoal_attend(int32_t level, int32_t cache, const int64_t *pages, int64_t keys, int64_t values, int32_t size,
                             int32_t first_position, int32_t rows, int32_t heads, const float *queries, float *out, int32_t stride,
-                            float scale, int32_t window, float cap, const float *sinks, void *scratch);
+                            float scale, int32_t window, float cap, const float *sinks, void *scratch, int32_t phase, int32_t from,
+                            int32_t to, void *shared);
 
 /* In the order of Op.Gating, which has the formulas. */
 enum { GATE_SILU, GATE_GELU, GATE_CLAMPED_SILU };
@@ -115,6 +120,8 @@ struct attention {
     float *out;
     float scale, cap;
     const float *sinks;
+    int phase, from, to;
+    float *shared;
 };
 
 /* The entries of kernels/codebooks.h as unsigned levels: magnitudes, or in IQ1 8 times the digit. */

@@ -77,7 +77,7 @@ static void attention(int level) {
     }
     void *scratch = room((size_t)shoal_attend_bytes(size, rows * heads, 16 * count));
     if (shoal_attend(level, cache, pages, keys, values, size, first, rows, heads, queries, out, stride, numbers[0], window, numbers[1],
-            sinks ? of_heads : NULL, scratch) != 0) {
+            sinks ? of_heads : NULL, scratch, ATTEND_ALL, 0, 0, NULL) != 0) {
         fail("there is no such cache");
     }
     fwrite(out, sizeof(float), (size_t)floats, stdout);

@@ -68,4 +68,8 @@ public interface CompiledStage extends AutoCloseable {
 
     @Override
     void close();
+
+    default Threads threads() {
+        return Threads.CALLER;
+    }
 }

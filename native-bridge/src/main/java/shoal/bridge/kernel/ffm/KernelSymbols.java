@@ -77,6 +77,10 @@ final class KernelSymbols {
                         JAVA_INT,
                         JAVA_FLOAT,
                         ADDRESS,
+                        ADDRESS,
+                        JAVA_INT,
+                        JAVA_INT,
+                        JAVA_INT,
                         ADDRESS),
                 critical);
     }
@@ -181,7 +185,8 @@ final class KernelSymbols {
             MemorySegment queries,
             MemorySegment out,
             MemorySegment sinks,
-            MemorySegment scratch) {
+            MemorySegment scratch,
+            NativeAttention.Part part) {
         HostSequence sequence = block.sequence();
         CacheShape shape = sequence.shape();
         int rc;
@@ -203,7 +208,11 @@ final class KernelSymbols {
                     block.rule().window(),
                     block.rule().softCap(),
                     sinks,
-                    scratch);
+                    scratch,
+                    part.phase().ordinal(),
+                    part.from(),
+                    part.to(),
+                    part.shared());
         } catch (Throwable failure) {
             throw unexpected(failure);
         }

@@ -1,8 +1,6 @@
 package shoal.bridge.kernel.ffm;
 
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.lang.ref.Reference;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
@@ -17,7 +15,6 @@ import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.ElementMap;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostOperations;
-import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.kernel.host.HostWeights;
 import shoal.bridge.kernel.host.RecurrenceBlock;
 import shoal.bridge.library.NativeLibrary;
@@ -73,6 +70,7 @@ public final class NativeOperations implements HostOperations {
 
     private final KernelSymbols symbols;
     private final HybridSymbols hybrid;
+    private final NativeAttention attention;
     private final InstructionSet level;
     private final HostOperations others;
     private final long callProducts;
@@ -91,6 +89,7 @@ public final class NativeOperations implements HostOperations {
             NativeLibrary.Loaded library, InstructionSet level, HostOperations others, long callProducts) {
         symbols = new KernelSymbols(library);
         hybrid = new HybridSymbols(library, level);
+        attention = new NativeAttention(symbols, level, callProducts, scratch);
         this.level = level;
         this.others = others;
         this.callProducts = callProducts;
@@ -216,32 +215,21 @@ public final class NativeOperations implements HostOperations {
 
     @Override
     public void attend(AttentionBlock block) {
-        HostSequence sequence = block.sequence();
-        int size = sequence.headSize(block.layer());
-        if (size % SumOrder.LANES != 0) {
+        if (dividesAttention(block.sequence().headSize(block.layer()))) {
+            attention.attend(block);
+        } else {
             others.attend(block);
-            return;
         }
-        Scratch own = scratch.get();
-        int first = block.first(0) / HostSequence.PAGE_POSITIONS;
-        int pages = (block.end(block.count() - 1) - 1) / HostSequence.PAGE_POSITIONS + 1 - first;
-        int rows = block.rows();
-        if (rows > 1 && 2L * size * pages * HostSequence.PAGE_POSITIONS * block.count() > callProducts) {
-            attend(block.part(0, rows / 2));
-            attend(block.part(rows / 2, rows));
-            return;
-        }
-        float[] sinks = block.rule().sinks();
-        symbols.attend(
-                level,
-                block,
-                MemorySegment.ofArray(sequence.pageAddresses(block.layer()))
-                        .asSlice((long) Long.BYTES * first, (long) Long.BYTES * pages),
-                slice(block.queries(), block.start()),
-                slice(block.out(), block.start()),
-                sinks == null ? MemorySegment.NULL : slice(sinks, block.firstHead()),
-                own.room(symbols.attendBytes(size, block.count(), pages * HostSequence.PAGE_POSITIONS)));
-        Reference.reachabilityFence(sequence);
+    }
+
+    @Override
+    public boolean dividesAttention(int headSize) {
+        return headSize % SumOrder.LANES == 0;
+    }
+
+    @Override
+    public void attendTogether(List<AttentionBlock> blocks, ComputePool pool) {
+        attention.attendTogether(blocks, pool);
     }
 
     static MemorySegment slice(float[] values, int from) {
@@ -300,29 +288,6 @@ public final class NativeOperations implements HostOperations {
         } else {
             Arrays.fill(out, at, at + heads * size, 0f);
             hybrid.multiplyCached(true, rows, column, size, heads, shares, out, at);
-        }
-    }
-
-    /** One thread's scratch space. It only grows, and is freed with the thread. */
-    private static final class Scratch {
-        private MemorySegment room = MemorySegment.NULL;
-        private int mostColumns;
-
-        /** At least so many bytes outside the heap, aligned to 64. */
-        MemorySegment room(long bytes) {
-            if (room.byteSize() < bytes) {
-                room = Arena.ofAuto().allocate(bytes, 64);
-            }
-            return room;
-        }
-
-        /** Room for multiplying rows of so many columns. */
-        MemorySegment forRows(int columns, KernelSymbols symbols) {
-            if (columns > mostColumns) {
-                room(symbols.scratchBytes(columns));
-                mostColumns = columns;
-            }
-            return room;
         }
     }
 }

@@ -14,6 +14,9 @@ final class BatchAttention {
     /** One of attention's multiplications takes as long as so many of a quantised matrix. */
     private static final int COST = 4;
 
+    /** From so many positions on, it pays that threads share a block and meet three times for it. */
+    private static final int LEAST_DIVIDED = 1024;
+
     private final CacheShape cache;
     private final HostOperations operations;
     private final ComputePool pool;
@@ -48,17 +51,21 @@ final class BatchAttention {
         int heads = op.heads();
         int size = cache.part(op.layer()).size();
         int group = heads / own.all();
-        // A step's draft tokens share one pass over the cache, unless threads would have no block then.
-        int parts = Math.ceilDiv(pool.threads(), Math.max(1, kvHeads));
-        int together = Math.max(1, Math.min(QUERIES_TOGETHER / group, Math.ceilDiv(rows, parts)));
+
         long seen = 0;
         for (int t = 0; t < rows; t++) {
             seen += batch.position(t) + 1 - op.scores().first(batch.position(t));
         }
         boolean shared = pool.pieces(COST * 2 * seen * kvHeads * group * size) > 1;
-        // One token has only a block per KV head. Those that do not divide evenly among the threads are split by query
-        // heads.
-        int odd = shared && rows == 1 ? kvHeads % pool.threads() : 0;
+        boolean divided = rows * group <= QUERIES_TOGETHER
+                && kvHeads % pool.threads() != 0
+                && seen >= (long) rows * LEAST_DIVIDED
+                && operations.dividesAttention(size);
+        // A step's draft tokens share one pass over the cache, unless threads would have no block then.
+        int parts = divided ? 1 : Math.ceilDiv(pool.threads(), Math.max(1, kvHeads));
+        int together = Math.max(1, Math.min(QUERIES_TOGETHER / group, Math.ceilDiv(rows, parts)));
+        // Of one token's short blocks, those that do not divide evenly among the threads are split by query heads.
+        int odd = shared && !divided && rows == 1 ? kvHeads % pool.threads() : 0;
         List<AttentionBlock> blocks = new ArrayList<>();
         for (int t = 0; t < rows; ) {
             int count = 1;
@@ -103,7 +110,9 @@ final class BatchAttention {
             }
             t += count;
         }
-        if (shared) {
+        if (divided) {
+            operations.attendTogether(blocks, pool);
+        } else if (shared) {
             // The last blocks are the largest, so they go first.
             pool.run(blocks.size(), i -> operations.attend(blocks.get(blocks.size() - 1 - i)));
         } else {

@@ -8,6 +8,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.cpu.Throttle;
+import shoal.bridge.kernel.Op;
 
 /**
  * A small pool of platform threads for computing. Any thread may run any piece of work, but each output belongs to
@@ -31,7 +32,7 @@ public final class ComputePool implements AutoCloseable {
     private static final boolean YIELDS = !System.getProperty("os.name", "").startsWith("Mac");
 
     /**
-     * The caller spins this long for the last piece before it sleeps, since that piece's worker may need the caller's
+     * For each worker, the caller spins this long for the last piece before it sleeps, since that piece's worker may need the caller's
      * core.
      */
     private static final long CALLER_SPIN_NANOS = 50_000;
@@ -53,6 +54,7 @@ public final class ComputePool implements AutoCloseable {
 
     private final List<Worker> workers = new ArrayList<>();
     private final int threads;
+    private final @Nullable PieceRunner runner;
 
     /** It is fair, so that a node's own stage cannot starve the group that it helps. */
     private final ReentrantLock turn = new ReentrantLock(true);
@@ -62,6 +64,11 @@ public final class ComputePool implements AutoCloseable {
 
     /** @param threads the number of threads, including the caller */
     public ComputePool(int threads) {
+        this(threads, null);
+    }
+
+    ComputePool(int threads, @Nullable PieceRunner runner) {
+        this.runner = runner;
         this.threads = threads;
         for (int i = 1; i < threads; i++) {
             Worker worker = new Worker(i);
@@ -73,17 +80,22 @@ public final class ComputePool implements AutoCloseable {
     }
 
     public int threads() {
-        return threads;
+        return runner == null ? threads : runner.threads();
+    }
+
+    void begins(Op op) {
+        if (runner != null) {
+            runner.begins(op);
+        }
     }
 
     /** Into how many pieces so many multiplications are to be split. */
     public int pieces(long multiplications) {
-        if (multiplications < WORTH_A_THREAD || threads == 1) {
+        if (multiplications < WORTH_A_THREAD || threads() == 1) {
             return 1;
-        }
-        return threads
-                * Math.clamp(
-                        multiplications / WORTH_A_PIECE / threads, LEAST_PIECES_PER_THREAD, MOST_PIECES_PER_THREAD);
+        } // The more threads wait for the last piece, the shorter it should be.
+        int least = LEAST_PIECES_PER_THREAD + Math.min(5, threads() / 3);
+        return threads() * Math.clamp(multiplications / WORTH_A_PIECE / threads(), least, MOST_PIECES_PER_THREAD);
     }
 
     /** Calls body with 0..count-1, each once, and returns when all have returned. The first failure is thrown here. */
@@ -102,7 +114,7 @@ public final class ComputePool implements AutoCloseable {
     /** Ranges of least to most; only the last may be smaller. */
     private void share(int size, int least, int most, RangeBody body) {
         Throttle.rest(REST_AFTER_NANOS);
-        int allowed = Throttle.threads(threads);
+        int allowed = Throttle.threads(threads());
         if (size <= least || allowed == 1) {
             for (int from = 0; from < size; from += most) {
                 body.accept(from, Math.min(size, from + most));
@@ -110,14 +122,14 @@ public final class ComputePool implements AutoCloseable {
             return;
         }
         Job job = new Job(size, least, most, allowed, body, Thread.currentThread());
+        if (runner != null) {
+            runner.run(size, job::endOf, body);
+            return;
+        }
         turn.lock();
         try {
             current = job;
-            for (Worker worker : workers) {
-                if (worker.parked && worker.number < allowed) {
-                    LockSupport.unpark(worker);
-                }
-            }
+            wakeBelow(0, job);
             job.work();
             job.await();
             current = null;
@@ -130,6 +142,15 @@ public final class ComputePool implements AutoCloseable {
         }
         if (failure instanceof Error error) {
             throw error;
+        }
+    }
+
+    /** Each thread wakes two others, since the caller would take longer to wake fifteen than a small job lasts. */
+    private void wakeBelow(int number, Job job) {
+        for (int child = 2 * number + 1; child <= 2 * number + 2 && child < job.threads; child++) {
+            if (workers.get(child - 1).parked) {
+                LockSupport.unpark(workers.get(child - 1));
+            }
         }
     }
 
@@ -165,10 +186,14 @@ public final class ComputePool implements AutoCloseable {
             this.caller = caller;
         }
 
+        /** A thread takes two thirds of its fair share of the rest, because cores differ in speed. */
+        int endOf(int from) {
+            return Math.min(size, from + Math.clamp(2L * (size - from) / (3 * threads), least, most));
+        }
+
         void work() {
             for (int from = next.get(); from < size; from = next.get()) {
-                // A thread takes two thirds of its fair share of the rest, because cores differ in speed.
-                int to = Math.min(size, from + Math.clamp(2L * (size - from) / (3 * threads), least, most));
+                int to = endOf(from);
                 if (next.compareAndSet(from, to)) {
                     try {
                         body.accept(from, to);
@@ -189,7 +214,7 @@ public final class ComputePool implements AutoCloseable {
         void await() {
             long began = System.nanoTime();
             while (done.get() < size) {
-                if (System.nanoTime() - began < CALLER_SPIN_NANOS) {
+                if (System.nanoTime() - began < CALLER_SPIN_NANOS * (threads - 1)) {
                     Thread.onSpinWait();
                 } else if (!callerParked) {
                     callerParked = true; // The loop looks once more, so the last piece cannot end unnoticed.
@@ -217,6 +242,7 @@ public final class ComputePool implements AutoCloseable {
                 Job job = current;
                 boolean isLeftOut = job != null && number >= job.threads;
                 if (job != null && job != seen && !isLeftOut) {
+                    wakeBelow(number, job);
                     job.work();
                     seen = job;
                 } else if (isLeftOut || !spinForAnother(seen)) {
@@ -237,7 +263,8 @@ public final class ComputePool implements AutoCloseable {
             long yielded = began;
             for (Job job = current; job == null || job == seen; job = current) {
                 long now = System.nanoTime();
-                if (now - began > SPIN_NANOS) {
+                // While a slow piece holds the job up, the next one is sure to follow.
+                if (now - began > SPIN_NANOS + (job == null ? 0 : CALLER_SPIN_NANOS * (job.threads - 1))) {
                     return false;
                 }
                 if (YIELDS && now - yielded > YIELD_NANOS) {

@@ -157,7 +157,7 @@ final class ExpertLookahead {
         }
         int experts = gate.router().weights().rows();
         int ranks = guess.chanceByRank.length;
-        var router = new Router(gate.rule(), experts, ranks);
+        var router = new Router(gate.rule(), experts, ranks, operations);
         float[] choices = new float[2 * ranks * rows];
         float[] chances = new float[experts];
         for (int row = 0; row < rows; row++) {

@@ -1,19 +1,22 @@
 package shoal.bridge.kernel.host;
 
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Op;
 
 /**
- * Computes a few tokens' experts as if they were two large matrices: all gates and ups, then all downs. So any number of threads meet
+ * Computes several experts as if they were two large matrices: all gates and ups, then all downs. So any number of threads meet
  * twice for a layer, and end together although the experts are few.
  */
 final class FusedExperts {
-    /** Larger batches would keep too many rows of all experts at once, and gain nothing. */
-    private static final int MOST_ROWS = 16;
+    /** One thread prepares an expert's tokens, which takes too long for more. */
+    static final int MOST_TOKENS = 256;
 
-    private static final int UNIT = MatrixProducts.UNIT;
+    /** It bounds the scratch buffers. */
+    static final int MOST_TOKENS_TOGETHER = 1024;
 
     private final List<Scratch> scratch = new ArrayList<>();
     private final HostOperations operations;
@@ -35,9 +38,8 @@ final class FusedExperts {
     }
 
     /** Gates and ups must read the same form of the activations, for any number of tokens. */
-    static boolean takes(ExpertLayer layer, int rows) {
-        return rows <= MOST_ROWS
-                && layer.gate().weights().type() == layer.up().weights().type();
+    static boolean takes(ExpertLayer layer) {
+        return layer.gate().weights().type() == layer.up().weights().type();
     }
 
     /** @param tasks at least one */
@@ -50,6 +52,16 @@ final class FusedExperts {
             experts[i] = begin(work, tasks.get(i), i, rows == 1 && i > 0 ? experts[0] : null);
             tokens += experts[i].tokens();
         }
+        int inputs = rows == 1 && tokens == experts.length ? 1 : experts.length;
+        pool.ranges(inputs, rows == 1 || pool.pieces(4L * tokens * hidden) == 1 ? 1 : inputs, (from, to) -> {
+            for (int i = from; i < to; i++) {
+                Expert expert = experts[i];
+                work.gather(expert.task().chosen(), expert.in().overwrite(expert.tokens()));
+                operations.prepare(weights(expert.task().layer().up()), expert.in(), expert.tokens(), pool, 1);
+            }
+        });
+        // The pool's first pieces have the most rows, so they get the experts with the fewest tokens.
+        Collections.reverse(Arrays.asList(experts));
         int pieces = pool.pieces((long) tokens * hidden * width);
         share(experts, width, pieces, this::expand);
         pool.ranges(experts.length, pool.pieces(4L * tokens * width), (from, to) -> {
@@ -85,14 +97,9 @@ final class FusedExperts {
         weights(layer.gate()).await(layer.firstGateRow(task.expert()), width);
         weights(layer.up()).await(layer.firstUpRow(task.expert()), width);
         weights(layer.down()).await(task.expert() * hidden, hidden);
-        HostBuffer in;
-        if (alike != null && alike.tokens() == tokens) {
-            in = alike.in();
-        } else {
-            in = own.in().of(hidden);
-            work.gather(task.chosen(), in.overwrite(tokens));
-            operations.prepare(weights(layer.up()), in, tokens, pool, 1);
-        }
+        HostBuffer in = alike != null && alike.tokens() == tokens
+                ? alike.in()
+                : own.in().of(hidden);
         var expert = new Expert(
                 task,
                 tokens,
@@ -108,10 +115,11 @@ final class FusedExperts {
 
     /** Splits so many rows of each expert over the pool. */
     private void share(Expert[] experts, int rows, int pieces, Rows body) {
-        int units = Math.ceilDiv(rows, UNIT);
+        int unit = MatrixProducts.unit(experts[experts.length - 1].tokens());
+        int units = Math.ceilDiv(rows, unit);
         pool.ranges(experts.length * units, pieces, (from, to) -> {
             for (int i = from / units; i * units < to; i++) {
-                body.compute(experts[i], Math.max(0, from - i * units) * UNIT, Math.min(rows, (to - i * units) * UNIT));
+                body.compute(experts[i], Math.max(0, from - i * units) * unit, Math.min(rows, (to - i * units) * unit));
             }
         });
     }

@@ -3,6 +3,7 @@ package shoal.bridge.kernel.host;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -91,8 +92,11 @@ final class HostExperts {
     /** One of a work's chosen experts, as a number in the layer that has its weights: a paged expert is a layer of its own. */
     record Task(int chosen, ExpertLayer layer, int expert) {}
 
-    /** With fewer, one expert that many tokens choose would keep the other threads waiting. */
+    /** A thread takes a whole expert if each other one has so many times its work left. */
     private static final int EXPERTS_PER_THREAD = 8;
+
+    /** Reading an expert takes about as long as computing so many tokens. */
+    private static final int READING_TOKENS = 3;
 
     private final Map<Thread, ExpertArithmetic> alone = new ConcurrentHashMap<>();
     private final BuffersByWidth routerLogits = new BuffersByWidth();
@@ -149,10 +153,13 @@ final class HostExperts {
         HostBuffer logits = routerLogits.of(op.experts());
         products.multiply(List.of(ExpertArithmetic.product(op.router(), 0, logits)), slots.buffer(op.in()), rows);
         float[] choices = routerChoices.of(2 * op.used()).overwrite(rows);
-        var router = new Router(Routing.plain(Routing.Score.SOFTMAX, op.normalise()), op.experts(), op.used());
-        for (int t = 0; t < rows; t++) {
-            router.route(logits.values(), t, 0, choices);
-        }
+        pool.ranges(rows, pool.pieces(100L * rows * op.experts()), (from, to) -> {
+            var router = new Router(
+                    Routing.plain(Routing.Score.SOFTMAX, op.normalise()), op.experts(), op.used(), operations);
+            for (int t = from; t < to; t++) {
+                router.route(logits.values(), t, 0, choices);
+            }
+        });
         return choices;
     }
 
@@ -296,20 +303,49 @@ final class HostExperts {
     }
 
     private void run(Work work, List<Task> tasks, int rows) {
-        if (tasks.size() >= EXPERTS_PER_THREAD * pool.threads() && rows > 1) {
-            // Threads that take whole experts meet once for the layer, and each keeps its expert's rows in its cache.
-            pool.run(
-                    tasks.size(),
-                    i -> run(
-                            work,
-                            tasks.get(i),
-                            alone.computeIfAbsent(
-                                    Thread.currentThread(),
-                                    _ -> new ExpertArithmetic(operations, new ComputePool(1), offload))));
-        } else if (!tasks.isEmpty() && offload == Offload.NONE && FusedExperts.takes(work.layer(), rows)) {
-            fused.run(work, tasks, rows);
-        } else {
-            tasks.forEach(task -> run(work, task, together));
+        if (rows == 1) {
+            runShared(work, tasks, rows);
+            return;
+        }
+        List<Task> largestFirst = tasks.stream()
+                .sorted(Comparator.comparingInt(task -> -cost(work, task)))
+                .toList();
+        int shared = 0;
+        for (int left = tasks.stream().mapToInt(task -> cost(work, task)).sum();
+                left > 0 && cost(work, largestFirst.get(shared)) * EXPERTS_PER_THREAD * (pool.threads() - 1) > left;
+                shared++) {
+            left -= cost(work, largestFirst.get(shared));
+        }
+        runShared(work, largestFirst.subList(0, shared), rows);
+        // Threads that take whole experts meet once for all of them, and each keeps its expert's rows in its cache.
+        List<Task> whole = largestFirst.subList(shared, tasks.size());
+        pool.run(
+                whole.size(),
+                i -> run(
+                        work,
+                        whole.get(i),
+                        alone.computeIfAbsent(
+                                Thread.currentThread(),
+                                _ -> new ExpertArithmetic(operations, new ComputePool(1), offload))));
+    }
+
+    private static int cost(Work work, Task task) {
+        return READING_TOKENS + work.tokens(task.chosen());
+    }
+
+    /** All threads work on each of these experts. */
+    private void runShared(Work work, List<Task> tasks, int rows) {
+        boolean fuses = offload == Offload.NONE && FusedExperts.takes(work.layer());
+        for (int from = 0, to = 0; from < tasks.size(); from = to) {
+            int tokens = work.tokens(tasks.get(to++).chosen());
+            if (!fuses || tokens > FusedExperts.MOST_TOKENS) {
+                run(work, tasks.get(from), together);
+                continue;
+            }
+            for (; to < tasks.size() && tokens < FusedExperts.MOST_TOKENS_TOGETHER; to++) {
+                tokens += work.tokens(tasks.get(to).chosen());
+            }
+            fused.run(work, tasks.subList(from, to), rows);
         }
     }
 

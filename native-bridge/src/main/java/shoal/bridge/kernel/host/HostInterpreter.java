@@ -109,6 +109,7 @@ final class HostInterpreter {
             if (!lookahead.isEmpty()) {
                 lookahead.before(ops.get(i), rows);
             }
+            pool.begins(ops.get(i));
             i += execute(ops, i, rows, batch, tokens);
         }
     }
@@ -174,11 +175,7 @@ final class HostInterpreter {
     }
 
     private void embed(HostWeights table, int[] ids, Slot out, int rows) {
-        table.await(ids, 1);
-        float[] values = buffer(out).overwrite(rows);
-        for (int t = 0; t < rows; t++) {
-            operations.dequantiseRow(table, ids[t], values, t * out.width());
-        }
+        table.lookUp(ids, operations, pool, buffer(out).overwrite(rows));
     }
 
     private void rmsNorm(float[] in, int rows, float[] weight, float epsilon, float[] out) {

@@ -21,9 +21,18 @@ public final class HostKernels implements Kernels {
     private final ComputePool pool;
 
     public HostKernels(String name, HostOperations operations, int threads) {
+        this(name, operations, new ComputePool(threads));
+    }
+
+    private HostKernels(String name, HostOperations operations, ComputePool pool) {
         this.name = name;
         this.operations = operations;
-        pool = new ComputePool(threads);
+        this.pool = pool;
+    }
+
+    /** The same kernels without threads of their own. */
+    public HostKernels runBy(PieceRunner runner) {
+        return new HostKernels(name, operations, new ComputePool(1, runner));
     }
 
     @Override

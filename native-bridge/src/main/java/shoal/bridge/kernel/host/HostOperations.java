@@ -1,5 +1,6 @@
 package shoal.bridge.kernel.host;
 
+import java.util.List;
 import java.util.Set;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Op;
@@ -62,6 +63,15 @@ public interface HostOperations {
      * threads may call it at once, on blocks whose results do not overlap.
      */
     void attend(AttentionBlock block);
+
+    /** Whether {@link #attendTogether} takes heads of this size, and lets several threads share each block. */
+    default boolean dividesAttention(int headSize) {
+        return false;
+    }
+
+    default void attendTogether(List<AttentionBlock> blocks, ComputePool pool) {
+        pool.run(blocks.size(), i -> attend(blocks.get(i)));
+    }
 
     /** gate[i] = gating of gate[i] and up[i], for i of from..to-1. */
     void gate(float[] gate, float[] up, Op.Gating gating, int from, int to);

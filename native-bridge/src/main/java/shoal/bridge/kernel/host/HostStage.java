@@ -15,6 +15,7 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.kernel.Threads;
 import shoal.codec.base.Bounds;
 
 /** A program on the CPU: its cache, and the way of a batch through it. */
@@ -62,7 +63,8 @@ final class HostStage implements CompiledStage {
         leader = next;
     }
 
-    @Nullable GroupLeader leader() {
+    @Nullable
+    GroupLeader leader() {
         return leader;
     }
 
@@ -263,5 +265,10 @@ final class HostStage implements CompiledStage {
             interpreter.compute(program.head(), rows, batch, tokens);
         }
         interpreter.give(program.output(), rows, batch.output());
+    }
+
+    @Override
+    public Threads threads() {
+        return interpreter.pool::run;
     }
 }

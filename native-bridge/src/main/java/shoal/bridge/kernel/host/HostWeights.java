@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.PreparedWeights;
+import shoal.bridge.library.ScatteredReads;
 import shoal.codec.gguf.GgmlType;
 
 /**
@@ -48,5 +49,18 @@ public record HostWeights(
         if (arriving != null) {
             arriving.await(firstRows, count);
         }
+    }
+
+    /** Writes these rows one after another, as F32. */
+    void lookUp(int[] ids, HostOperations operations, ComputePool pool, float[] out) {
+        await(ids, 1);
+        for (int i = 1; i < ids.length; i++) {
+            ScatteredReads.prefetch(bytes.asSlice(ids[i] * rowBytes(), rowBytes()));
+        }
+        pool.ranges(ids.length, pool.pieces(16L * ids.length * columns), (from, to) -> {
+            for (int i = from; i < to; i++) {
+                operations.dequantiseRow(this, ids[i], out, i * columns);
+            }
+        });
     }
 }

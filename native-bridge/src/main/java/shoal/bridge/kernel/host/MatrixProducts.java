@@ -10,7 +10,9 @@ import shoal.codec.gguf.GgmlType;
 /** Products of a batch's rows with matrices, split over a pool by output. */
 final class MatrixProducts {
     /** Rows of matrices that stay together: what kernels take at once. */
-    static final int UNIT = 32;
+    static int unit(int tokens) {
+        return tokens == 1 ? 16 : 32;
+    }
 
     private final HostOperations operations;
     private final ComputePool pool;
@@ -101,11 +103,11 @@ final class MatrixProducts {
             rows += product.count();
         }
         int all = rows;
+        int unit = unit(tokens);
         pool.ranges(
-                Math.ceilDiv(all, UNIT),
+                Math.ceilDiv(all, unit),
                 pool.pieces((long) all * first.columns() * tokens),
-                (from, to) -> multiply(products, from * UNIT, Math.min(all, to * UNIT), in, tokens));
-        products.forEach(product -> addBias(product, tokens));
+                (from, to) -> multiply(products, from * unit, Math.min(all, to * unit), in, tokens));
     }
 
     /** Rows from..to-1, counted through all matrices. */
@@ -125,6 +127,17 @@ final class MatrixProducts {
                         out.values(),
                         out.width(),
                         product.column() + first);
+                if (product.bias() != null) {
+                    addBias(
+                            new Product(
+                                    product.weights(),
+                                    product.bias(),
+                                    product.firstRow() + first,
+                                    end - first,
+                                    out,
+                                    product.column() + first),
+                            tokens);
+                }
             }
             start += product.count();
         }

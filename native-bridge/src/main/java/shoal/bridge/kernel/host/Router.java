@@ -12,10 +12,12 @@ final class Router {
 
     private final Routing rule;
     private final int used;
+    private final HostOperations operations;
     private final float[] scores;
     private final float[] ranks;
 
-    Router(Routing rule, int experts, int used) {
+    Router(Routing rule, int experts, int used, HostOperations operations) {
+        this.operations = operations;
         this.rule = rule;
         this.used = used;
         scores = new float[experts];
@@ -55,13 +57,19 @@ final class Router {
     private float score(float[] logits, int at) {
         float max = Float.NEGATIVE_INFINITY;
         for (int e = 0; e < scores.length; e++) {
-            max = Math.max(max, logits[at + e]);
+            max = logits[at + e] > max ? logits[at + e] : max;
+        }
+        if (rule.score() == Routing.Score.SOFTMAX) {
+            for (int e = 0; e < scores.length; e++) {
+                scores[e] = logits[at + e] - max;
+            }
+            operations.map(ElementMap.EXP, 0, 0, scores, 0, scores.length);
         }
         float sum = 0;
         for (int e = 0; e < scores.length; e++) {
             float logit = logits[at + e];
             scores[e] = switch (rule.score()) {
-                case SOFTMAX -> Exponential.exp(logit - max);
+                case SOFTMAX -> scores[e];
                 case SIGMOID -> 1f / (1f + Exponential.exp(-logit));
                 case ROOT_OF_SOFTPLUS -> (float) Math.sqrt(Exponential.softplus(logit));
                 case LOGIT -> logit;
@@ -99,8 +107,10 @@ final class Router {
     /** Returns the index of the first highest value, and replaces that by minus infinity. */
     private static int takeBest(float[] values) {
         int best = 0;
+        float highest = values[0];
         for (int i = 1; i < values.length; i++) {
-            if (values[i] > values[best]) {
+            if (values[i] > highest) {
+                highest = values[i];
                 best = i;
             }
         }

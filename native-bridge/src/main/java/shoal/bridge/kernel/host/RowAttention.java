@@ -5,6 +5,7 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Slot;
+import shoal.bridge.kernel.Threads;
 
 /** Latent and sparse attention, whose cache has {@link CachePart.Kind#ROWS}. */
 final class RowAttention {
@@ -69,34 +70,41 @@ final class RowAttention {
     void select(CacheOp.SelectBlocks op, BatchRows rows) {
         float[] out = slots.overwrite(op.out(), rows.count());
         int wanted = op.out().width();
-        pool.run(rows.count(), t -> {
+        boolean byBlocks = rows.count() < pool.threads();
+        Threads eachRow = byBlocks ? Threads.CALLER : pool::run;
+        eachRow.run(rows.count(), t -> {
             int blocks = (rows.position(t) + 1) / shape.part(op.part()).ratio();
             for (int i = 0; i < wanted; i++) {
                 out[t * wanted + i] = i;
             }
             if (blocks > wanted) {
-                BestScores.select(scoreBlocks(op, rows.sequence(t), t, blocks), wanted, out, t * wanted);
+                float[] scores = new float[blocks];
+                pool.ranges(
+                        blocks,
+                        byBlocks ? pool.pieces((long) blocks * op.queries().width()) : 1,
+                        (from, to) -> scoreBlocks(op, rows.sequence(t), t, from, to - from, scores));
+                BestScores.select(scores, wanted, out, t * wanted);
             }
         });
     }
 
-    private float[] scoreBlocks(CacheOp.SelectBlocks op, HostSequence sequence, int row, int blocks) {
+    private void scoreBlocks(
+            CacheOp.SelectBlocks op, HostSequence sequence, int row, int first, int blocks, float[] scores) {
         int size = shape.part(op.part()).size();
         int heads = op.queries().width() / size;
         Slot weights = op.headWeights();
         Scratch own = scratch.get();
         own.seen.clear();
-        own.see(sequence, op.part(), 0, blocks);
+        own.see(sequence, op.part(), first, first + blocks);
         float[] products = own.scores(heads);
         operations.scoreRows(own.seen, 0, size, slots.read(op.queries()), row * heads * size, heads, products);
-        float[] scores = new float[blocks];
         for (int head = 0; head < heads; head++) {
             float weight = weights == null ? 1f : slots.read(weights)[row * heads + head];
             for (int block = 0; block < blocks; block++) {
-                scores[block] = Math.fma(weight, Math.max(products[head * blocks + block], 0f), scores[block]);
+                scores[first + block] =
+                        Math.fma(weight, Math.max(products[head * blocks + block], 0f), scores[first + block]);
             }
         }
-        return scores;
     }
 
     void attend(CacheOp.AttendRows op, BatchRows rows) {

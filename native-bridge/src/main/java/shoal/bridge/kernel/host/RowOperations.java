@@ -28,7 +28,10 @@ final class RowOperations {
             case RowOp.Apply op -> {
                 float[] values = slots.change(op.values());
                 int size = rows * op.values().width();
-                pool.ranges(size, pool.pieces(8L * size), (from, to) -> apply(op, values, from, to));
+                pool.ranges(
+                        size,
+                        pool.pieces((op.function() == RowOp.Function.SOFTPLUS ? 200L : 8L) * size),
+                        (from, to) -> apply(op, values, from, to));
             }
             case RowOp.Multiply(Slot factors, Slot slot) ->
                 change(
@@ -194,7 +197,7 @@ final class RowOperations {
         float[] choices = slots.overwrite(op.choices(), rows);
         Slot ids = op.ids();
         pool.ranges(rows, pool.pieces(100L * rows * op.logits().width()), (from, to) -> {
-            var router = new Router(op.rule(), op.logits().width(), op.choices().width() / 2);
+            var router = new Router(op.rule(), op.logits().width(), op.choices().width() / 2, operations);
             for (int t = from; t < to; t++) {
                 router.route(slots.read(op.logits()), t, ids == null ? 0 : (int) slots.read(ids)[t], choices);
             }

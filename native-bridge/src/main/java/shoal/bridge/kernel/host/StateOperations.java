@@ -10,6 +10,9 @@ import shoal.bridge.kernel.PagedSequence;
 final class StateOperations {
     private static final ValueLayout.OfFloat FLOAT = ValueLayout.JAVA_FLOAT_UNALIGNED;
 
+    private static final int CONVOLVED_TOGETHER = 256;
+
+    private final BuffersByWidth earlier = new BuffersByWidth();
     private final HostCache cache;
     private final HostSlots slots;
     private final HostOperations operations;
@@ -92,57 +95,67 @@ final class StateOperations {
 
     /** Copies the input of a position from the batch or from the ring. Positions before the text have zeros. */
     private void read(CacheOp.WithHistory op, BatchRows.Placed slice, int position, float[] row) {
+        read(op, slice, position, row, 0, row.length);
+    }
+
+    /** Only some columns, which keep their places. */
+    private void read(CacheOp.WithHistory op, BatchRows.Placed slice, int position, float[] row, int first, int count) {
         HostPages.Page before = slice.runs().getFirst().from();
+        int width = op.in().width();
         if (position >= slice.slice().firstPosition()) {
-            System.arraycopy(slots.read(op.in()), slice.row(position) * row.length, row, 0, row.length);
+            System.arraycopy(slots.read(op.in()), slice.row(position) * width + first, row, first, count);
         } else if (position < 0 || before == null) {
-            Arrays.fill(row, 0f);
+            Arrays.fill(row, first, first + count, 0f);
         } else {
             MemorySegment.copy(
                     cache.state(before, op.part()),
                     FLOAT,
-                    (long) Float.BYTES * row.length * (position % ringRows(op)),
+                    (long) Float.BYTES * (width * (position % ringRows(op)) + first),
                     row,
-                    0,
-                    row.length);
+                    first,
+                    count);
         }
     }
 
+    /** Channels are independent, so threads take columns, also of a single token. */
     private void convolve(CacheOp.Convolve op, BatchRows rows) {
         int width = op.in().width();
         float[] out = slots.overwrite(op.out(), rows.count());
+        float[] row = earlier.of(width).overwrite(1);
         float[] kernel = op.kernel();
         float[] bias = op.bias();
-        pool.ranges(rows.count(), pool.pieces(4L * rows.count() * kernel.length), (from, to) -> {
-            float[] row = new float[width];
-            for (int t = from; t < to; t++) {
-                int at = t * width;
-                if (bias == null) {
-                    Arrays.fill(out, at, at + width, 0f);
-                } else {
-                    System.arraycopy(bias, 0, out, at, width);
-                }
-                for (int tap = 0; tap < op.taps(); tap++) {
-                    int back = (op.taps() - 1 - tap) * op.dilation();
-                    boolean inBatch = t - back >= rows.owner(t).firstRow();
-                    if (!inBatch) {
-                        read(op, rows.owner(t), rows.position(t) - back, row);
+        pool.ranges(
+                Math.ceilDiv(width, CONVOLVED_TOGETHER), pool.pieces(4L * rows.count() * kernel.length), (from, to) -> {
+                    int first = from * CONVOLVED_TOGETHER;
+                    int count = Math.min(width, to * CONVOLVED_TOGETHER) - first;
+                    for (int t = 0; t < rows.count(); t++) {
+                        int at = t * width + first;
+                        if (bias == null) {
+                            Arrays.fill(out, at, at + count, 0f);
+                        } else {
+                            System.arraycopy(bias, first, out, at, count);
+                        }
+                        for (int tap = 0; tap < op.taps(); tap++) {
+                            int back = (op.taps() - 1 - tap) * op.dilation();
+                            boolean inBatch = t - back >= rows.owner(t).firstRow();
+                            if (!inBatch) {
+                                read(op, rows.owner(t), rows.position(t) - back, row, first, count);
+                            }
+                            operations.map(
+                                    ElementMap.ADD_PRODUCTS,
+                                    0,
+                                    0,
+                                    inBatch ? slots.read(op.in()) : row,
+                                    inBatch ? at - back * width : first,
+                                    kernel,
+                                    tap * width + first,
+                                    out,
+                                    at,
+                                    count,
+                                    1);
+                        }
                     }
-                    operations.map(
-                            ElementMap.ADD_PRODUCTS,
-                            0,
-                            0,
-                            inBatch ? slots.read(op.in()) : row,
-                            inBatch ? (t - back) * width : 0,
-                            kernel,
-                            tap * width,
-                            out,
-                            at,
-                            width,
-                            1);
-                }
-            }
-        });
+                });
     }
 
     private void compress(CacheOp.Compress op, BatchRows rows) {
@@ -188,7 +201,7 @@ final class StateOperations {
         int heads = op.sizes().length;
         int each = heads / (op.multipliers().length - 1);
         float[] id = new float[1];
-        var table = (HostWeights) op.table();
+        int[] found = new int[rows.count() * heads];
         for (int t = 0; t < rows.count(); t++) {
             long hash = (long) slots.read(op.in())[t] * op.multipliers()[0];
             boolean hidden = false;
@@ -197,12 +210,11 @@ final class StateOperations {
                 hidden |= back > rows.position(t) || (int) id[0] == op.endToken();
                 hash ^= (hidden ? op.endToken() : (long) id[0]) * op.multipliers()[back];
                 for (int head = (back - 1) * each; head < back * each; head++) {
-                    int row = (int) (Long.remainderUnsigned(hash, op.sizes()[head]) + op.offsets()[head]);
-                    table.await(row, 1);
-                    operations.dequantiseRow(
-                            table, row, out, (t * heads + head) * op.table().columns());
+                    found[t * heads + head] =
+                            (int) (Long.remainderUnsigned(hash, op.sizes()[head]) + op.offsets()[head]);
                 }
             }
         }
+        ((HostWeights) op.table()).lookUp(found, operations, pool, out);
     }
 }

@@ -7,7 +7,7 @@ import java.util.Arrays;
  * usually a few hundred of 150,000 matter.
  */
 final class Candidates {
-    private static final int FIRST_SORTED = 256;
+    static final int FIRST_SORTED = 256;
     private static final int SAMPLES = 32;
 
     private final float[] logits;
@@ -23,11 +23,22 @@ final class Candidates {
         this.logits = logits;
         keys = new long[logits.length];
         for (int id = 0; id < logits.length; id++) {
-            if (logits[id] != Float.NEGATIVE_INFINITY) {
-                int bits = Float.floatToIntBits(logits[id] + 0f); // -0 and 0 are equal
-                int rising = bits < 0 ? ~bits : bits ^ 0x8000_0000;
-                keys[count++] = (~rising & 0xffff_ffffL) << 31 | id;
-            }
+            add(id);
+        }
+    }
+
+    /** The same among some tokens. */
+    Candidates(float[] logits, int[] ids) {
+        this.logits = logits;
+        keys = new long[ids.length];
+        Arrays.stream(ids).forEach(this::add);
+    }
+
+    private void add(int id) {
+        if (logits[id] != Float.NEGATIVE_INFINITY) {
+            int bits = Float.floatToIntBits(logits[id] + 0f); // -0 and 0 are equal
+            int rising = bits < 0 ? ~bits : bits ^ 0x8000_0000;
+            keys[count++] = (~rising & 0xffff_ffffL) << 31 | id;
         }
     }
 

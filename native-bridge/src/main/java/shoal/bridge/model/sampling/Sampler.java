@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.Threads;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.Grammar;
@@ -35,6 +36,7 @@ public final class Sampler {
     private final Sampling sampling;
     private final @Nullable DryPenalty dry;
     private final @Nullable GrammarMatcher grammar;
+    private Threads threads = Threads.CALLER;
 
     private Sampler(Sampling sampling, @Nullable DryPenalty dry, @Nullable GrammarMatcher grammar) {
         this.sampling = sampling;
@@ -80,6 +82,12 @@ public final class Sampler {
         return new Sampler(sampling, null, null);
     }
 
+    /** Lets these threads share the passes over the vocabulary, which changes no result. */
+    public Sampler on(Threads lent) {
+        threads = lent;
+        return this;
+    }
+
     /** Samples the token that follows a complete history. */
     public SampledToken sample(float[] logits, TokenHistory history, SamplingState state) {
         return sample(logits, history.size(), history, state);
@@ -100,9 +108,11 @@ public final class Sampler {
             throw new IllegalArgumentException("sampling at position " + position + " needs all tokens before it, only "
                     + history.size() + " are known");
         }
-        int best = best(logits);
+        var blocks = new LogitBlocks(logits, threads);
+        int best = blocks.best();
         float[] changed = changed(logits, history);
-        Choice choice = choose(changed, position, state, Draw.TOKEN, Draw.XTC);
+        Choice choice = choose(
+                changed == logits ? blocks : new LogitBlocks(changed, threads), position, state, Draw.TOKEN, Draw.XTC);
         if (grammar != null) {
             grammar.goTo(history.toArray(), history.promptSize());
             if (choice.id() < 0 || !grammar.allows(choice.id())) {
@@ -119,17 +129,18 @@ public final class Sampler {
                     throw new IllegalStateException(
                             "no token of this vocabulary fits the grammar behind the text so far; change the grammar");
                 }
-                choice = choose(changed, position, state, Draw.TOKEN_IN_GRAMMAR, Draw.XTC_IN_GRAMMAR);
+                choice = choose(
+                        new LogitBlocks(changed, threads), position, state, Draw.TOKEN_IN_GRAMMAR, Draw.XTC_IN_GRAMMAR);
             }
         }
         if (choice.id() < 0) {
             throw new IllegalStateException("the logit biases leave no token to choose");
         }
-        double logSum = logSum(logits, best);
+        double logSum = blocks.logSum(logits[best]);
         return new SampledToken(
                 choice.id(),
                 (float) ((double) logits[choice.id()] - logits[best] - logSum),
-                top(logits, best, logSum),
+                top(blocks, best, logSum),
                 choice.next());
     }
 
@@ -154,7 +165,7 @@ public final class Sampler {
      * @param top as many as {@link #deciding} says, or the whole vocabulary if that has fewer
      */
     public SampledToken sample(TopLogits top, int position, SamplingState state) {
-        Choice choice = choose(top.logits(), position, state, Draw.TOKEN, Draw.XTC);
+        Choice choice = choose(new LogitBlocks(top.logits(), threads), position, state, Draw.TOKEN, Draw.XTC);
         float logit = top.logits()[choice.id()];
         double logprob = (double) logit - top.logits()[0] - StrictMath.log(top.sum());
         return new SampledToken(top.ids()[choice.id()], (float) logprob, List.of(), choice.next());
@@ -204,13 +215,13 @@ public final class Sampler {
 
     // ---------------------------------------------------------------------------------------------- the chain
 
-    private Choice choose(float[] logits, int position, SamplingState state, Draw token, Draw xtc) {
+    private Choice choose(LogitBlocks logits, int position, SamplingState state, Draw token, Draw xtc) {
         Sampling.Mirostat mirostat = sampling.mirostat();
         boolean mayDropTheBest = mirostat == null && (sampling.xtc().isOn() || sampling.typicalP() < 1);
         if (sampling.temperature() == 0 && !mayDropTheBest) {
             return greedy(logits, state);
         }
-        var candidates = new Candidates(logits);
+        var candidates = logits.likeliest(mirostat == null ? sampling.topK() : 0);
         if (candidates.count() == 0) {
             return new Choice(-1, state);
         }
@@ -235,15 +246,9 @@ public final class Sampler {
         return new Choice(candidates.idOf(draw(candidates, position, token)), state);
     }
 
-    private Choice greedy(float[] logits, SamplingState state) {
-        int best = -1;
-        float highest = Float.NEGATIVE_INFINITY;
-        for (int id = 0; id < logits.length; id++) {
-            if (logits[id] > highest) {
-                highest = logits[id];
-                best = id;
-            }
-        }
+    private Choice greedy(LogitBlocks row, SamplingState state) {
+        int highest = row.best();
+        int best = row.logits[highest] == Float.NEGATIVE_INFINITY ? -1 : highest;
         Sampling.Mirostat mirostat = sampling.mirostat();
         if (mirostat == null) {
             return new Choice(best, state);
@@ -378,39 +383,14 @@ public final class Sampler {
 
     // ------------------------------------------------------------------------------------- what the model says
 
-    /** The highest logit's id, the lowest id among equals. */
-    private static int best(float[] logits) {
-        int best = 0;
-        float highest = logits[0];
-        for (int id = 0; id < logits.length; id++) {
-            if (Float.isNaN(logits[id])) {
-                throw new IllegalArgumentException("the logit of token " + id + " is not a number");
-            }
-            if (logits[id] > highest) {
-                highest = logits[id];
-                best = id;
-            }
-        }
-        return best;
-    }
-
-    /** log of the sum of exp(logit − best). */
-    private static double logSum(float[] logits, int best) {
-        double sum = 0;
-        for (float logit : logits) {
-            sum += Exponential.of((double) logit - logits[best]);
-        }
-        return StrictMath.log(sum);
-    }
-
-    private List<TokenLogprob> top(float[] logits, int best, double logSum) {
+    private List<TokenLogprob> top(LogitBlocks row, int best, double logSum) {
         if (sampling.logprobs() == 0) {
             return List.of();
         }
-        var candidates = new Candidates(logits);
+        var candidates = row.likeliest(sampling.logprobs());
         List<TokenLogprob> top = new ArrayList<>();
         for (int i = 0; i < Math.min(sampling.logprobs(), candidates.count()); i++) {
-            double logprob = (double) candidates.logit(i) - logits[best] - logSum;
+            double logprob = (double) candidates.logit(i) - row.logits[best] - logSum;
             top.add(new TokenLogprob(candidates.id(i), (float) logprob));
         }
         return top;

@@ -149,7 +149,8 @@ final class PipelineStage implements AutoCloseable {
         return this;
     }
 
-    @Nullable StagePaging paging() {
+    @Nullable
+    StagePaging paging() {
         return paging;
     }
 
@@ -197,7 +198,8 @@ final class PipelineStage implements AutoCloseable {
      * Runs a micro-batch of token ids. Gives the frame to send, or null for one that is of another epoch, came twice, or waits for layers
      * that are still on their way ({@link #goOn}).
      */
-    @Nullable Frame run(Command.ExecuteTask task, Frame.TokenBatch batch) {
+    @Nullable
+    Frame run(Command.ExecuteTask task, Frame.TokenBatch batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -254,7 +256,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** Runs a micro-batch of the stage before. */
-    @Nullable Frame run(Command.ExecuteTask task, Frame.Activation batch) {
+    @Nullable
+    Frame run(Command.ExecuteTask task, Frame.Activation batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -351,7 +354,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** More layers may have come: the first micro-batch that can goes on. Null if none can. */
-    @Nullable Step goOn() {
+    @Nullable
+    Step goOn() {
         int reached = stage.layersHere();
         for (Waiting next : waiting) {
             int computed = next.batch().layers();
@@ -414,7 +418,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** As {@link shoal.bridge.prefix.StageSessions#fork}. */
-    @Nullable SequenceMemory forkAtPage(long session, int most) {
+    @Nullable
+    SequenceMemory forkAtPage(long session, int most) {
         early.undo();
         SequenceMemory memory = sequences.get(session);
         if (memory == null || !waiting.isEmpty()) {
@@ -475,7 +480,8 @@ final class PipelineStage implements AutoCloseable {
      *
      * @param order in which the kernels here add numbers
      */
-    @Nullable Frame nextCopy(Command.ExecuteTask task, String order) {
+    @Nullable
+    Frame nextCopy(Command.ExecuteTask task, String order) {
         if (!waiting.isEmpty()) {
             return null; // The sequences still lack layers.
         }
@@ -647,7 +653,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** What it sent of these slices before, for the stage that took over behind it; null as in {@link #run}. */
-    @Nullable Frame replay(Command.ExecuteTask task, BatchHead head) {
+    @Nullable
+    Frame replay(Command.ExecuteTask task, BatchHead head) {
         if (!ledger.take(head)) {
             return null;
         }
@@ -680,7 +687,11 @@ final class PipelineStage implements AutoCloseable {
         }
         transcript.resampled(open.session());
         samplings.put(
-                open.session(), new StageSampling(open, open.sampling().needsVocabulary() ? tokenizer.get() : null));
+                open.session(),
+                new StageSampling(
+                        open,
+                        open.sampling().needsVocabulary() ? tokenizer.get() : null,
+                        stage.compiled().threads()));
         if (drafting != null) {
             drafting.open(open);
         }

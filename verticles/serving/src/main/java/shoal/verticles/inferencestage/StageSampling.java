@@ -3,6 +3,7 @@ package shoal.verticles.inferencestage;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.Threads;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.sampling.SampledToken;
 import shoal.bridge.model.sampling.Sampler;
@@ -38,9 +39,11 @@ final class StageSampling {
     private final int[] positions = new int[REMEMBERED];
 
     /** @param tokenizer may be null where sampling needs none */
-    StageSampling(Frame.OpenSequence open, @Nullable Tokenizer tokenizer) {
-        sampler = tokenizer == null ? Sampler.of(open.sampling()) : Sampler.of(open.sampling(), tokenizer);
-        greedy = Sampler.of(Sampling.GREEDY.withLogprobs(open.sampling().logprobs()));
+    StageSampling(Frame.OpenSequence open, @Nullable Tokenizer tokenizer, Threads threads) {
+        sampler =
+                (tokenizer == null ? Sampler.of(open.sampling()) : Sampler.of(open.sampling(), tokenizer)).on(threads);
+        greedy = Sampler.of(Sampling.GREEDY.withLogprobs(open.sampling().logprobs()))
+                .on(threads);
         settings = open.sampling();
         promptSize = open.promptSize();
         looksBack = open.sampling().needsHistory();
