@@ -16,6 +16,10 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.ProcessMemory;
 import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
+import shoal.bridge.make.Recipe;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.arch.Architectures;
+import shoal.codec.base.Bounds;
 import shoal.verticles.cli.Relaunch;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
@@ -114,6 +118,13 @@ public final class EngineCommand extends BenchCommand {
     private List<Integer> steps = new ArrayList<>();
 
     @Option(
+            names = "--as-for",
+            split = ",",
+            paramLabel = "N",
+            description = "Instead, predict the speed-up of so many threads behind --depth tokens. 2 is also measured.")
+    private List<Integer> asFor = new ArrayList<>();
+
+    @Option(
             names = "--rounds",
             defaultValue = "3",
             paramLabel = "N",
@@ -145,6 +156,9 @@ public final class EngineCommand extends BenchCommand {
         for (String peer : peers) {
             rivals.add(LlamaBench.parse(peer, peerOptions));
         }
+        if (!asFor.isEmpty()) {
+            return predict();
+        }
         if (!steps.isEmpty()) {
             return measureSteps(rivals);
         }
@@ -169,6 +183,34 @@ public final class EngineCommand extends BenchCommand {
             }
         }
         race.summarise();
+        return report;
+    }
+
+    private Report predict() throws IOException {
+        asFor.forEach(count -> Bounds.requireRange("--as-for", count, 2, 256));
+        if (like.isEmpty() && models.isEmpty()) {
+            throw new IllegalArgumentException("--as-for needs --like or --model.");
+        }
+        int behind = Objects.requireNonNullElse(depth, STEP_DEPTH);
+        var report = new Report("engine", Machine.described())
+                .setting("depth", behind)
+                .setting("prompt", prompt)
+                .setting("rounds", rounds);
+        var many = new ManyThreads(asFor, behind, prompt, rounds, report, EngineCommand::progress);
+        for (String name : models) {
+            try (var file = ModelFile.open(Models.resolve(name, Environment.ofProcess()))) {
+                many.run(name, file, Architectures.config(file.header()).layers(), kernels.getFirst());
+            }
+        }
+        for (String shape : RecentShapes.expand(like)) {
+            Recipe whole = Recipe.of(shape);
+            for (String type : types.isEmpty() ? TYPES : types) {
+                try (var file = ModelFile.open(RandomModels.get(
+                        cache, whole.withLayers(CutStep.LAYERS + 1), FileType.of(type), EngineCommand::progress))) {
+                    many.run(shape + " " + type, file, whole.layers(), kernels.getFirst());
+                }
+            }
+        }
         return report;
     }
 

@@ -16,9 +16,12 @@ public final class RandomModels {
     /** @param cache where they are kept; null for .shoal/bench beside the script */
     public static Path get(@Nullable Path cache, String shape, FileType type, Consumer<String> progress)
             throws IOException {
-        Recipe recipe = Recipe.of(shape);
+        return get(cache, Recipe.of(shape), type, progress);
+    }
+
+    static Path get(@Nullable Path cache, Recipe recipe, FileType type, Consumer<String> progress) throws IOException {
         Path folder = cache == null ? Path.of(System.getProperty("shoal.home", "."), ".shoal", "bench") : cache;
-        Path file = Files.createDirectories(folder).resolve(shape + "-" + type + ".gguf");
+        Path file = Files.createDirectories(folder).resolve(recipe.name() + "-" + type + ".gguf");
         if (!Files.exists(file)) {
             progress.accept("making " + file + " …");
             RandomModel.write(recipe, type, false, 1, file, _ -> {});

@@ -1,0 +1,41 @@
+package shoal.bench.race;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.host.HostKernels;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomSource;
+import shoal.bridge.make.Recipe;
+
+class CriticalPathTest {
+    @Test
+    void piecesGoToTheThreadThatIsFreeFirst() {
+        assertEquals(7, CriticalPath.lastEnd(new double[] {5, 2, 2, 3}, 2));
+        assertEquals(5, CriticalPath.lastEnd(new double[] {5, 2, 2, 3}, 16));
+    }
+
+    @Test
+    void aStepIsCutForThreadsThatAreNotThereAndItsPartsAreNamed() {
+        var path = new CriticalPath(16, null);
+        try (var model = new RandomSource(Recipe.of("qwen35moe-tiny").withLayers(5), FileType.Q8_0, 1);
+                var kernels = (HostKernels) KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
+                        .kernels();
+                var step = new CutStep(model, 40, kernels, 1100, 1)) {
+            step.time(path, 1);
+            step.time(path, 1);
+        }
+        Map<String, CriticalPath.Cost> costs = path.byName();
+        Stream.of("Attention", "Experts", "MatMul")
+                .forEach(name ->
+                        assertTrue(costs.get(name).serial() < costs.get(name).work(), name));
+        Stream.of("RmsNorm", "sampling")
+                .forEach(name ->
+                        assertEquals(costs.get(name).work(), costs.get(name).serial(), name));
+    }
+}
