@@ -50,8 +50,11 @@ final class Datagram {
 
     /** A new buffer with the head, and room for the payload. */
     static ByteBuf begin(byte type, long ticket, Mark mark, long link, int payloadBytes) {
-        return allocate(HEAD_BYTES + payloadBytes)
-                .writeByte(type)
+        return head(allocate(HEAD_BYTES + payloadBytes), type, ticket, mark, link);
+    }
+
+    static ByteBuf head(ByteBuf into, byte type, long ticket, Mark mark, long link) {
+        return into.writeByte(type)
                 .writeLong(ticket)
                 .writeLong(mark.high())
                 .writeShort(mark.low())

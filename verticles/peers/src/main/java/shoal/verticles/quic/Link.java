@@ -19,6 +19,7 @@ import shoal.codec.relay.Route;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.NetworkPath;
+import shoal.verticles.peer.Reach;
 import shoal.verticles.peer.Traffic;
 
 /**
@@ -61,6 +62,7 @@ final class Link implements Underlay.Carrier {
     private @Nullable InetSocketAddress direct;
     private @Nullable RelayAccess relay;
     private boolean large;
+    private boolean isInHouse;
     private PathChoice.Reason reason = PathChoice.Reason.SEARCHING;
     private @Nullable QuicPeer peer;
     private @Nullable MachineDriver<PathChoice.Input, PathChoice.Effect> driver;
@@ -130,7 +132,19 @@ final class Link implements Underlay.Carrier {
     @Override
     public void carry(ByteBuf packet, ChannelPromise promise) {
         int size = packet.readableBytes();
-        if (size <= SMALL_BYTES || large && size <= LARGE_BYTES || routing.isOnLoopback()) {
+        if (size <= LARGE_BYTES
+                && large
+                && isInHouse
+                && direct != null
+                && underlay.joined().takes(direct)) {
+            Datagram.head(
+                            underlay.joined().add(direct, Datagram.HEAD_BYTES + size, promise),
+                            Datagram.DIRECT,
+                            0,
+                            peerMark,
+                            number ^ 1)
+                    .writeBytes(packet);
+        } else if (size <= SMALL_BYTES || large && size <= LARGE_BYTES || routing.isOnLoopback()) {
             write(route, begin(route, size).writeBytes(packet), promise);
         } else if (size <= LARGE_BYTES) {
             halves++;
@@ -371,6 +385,7 @@ final class Link implements Underlay.Carrier {
         machineHost = address != null && peersOwn.contains(Ip.endpoint(address))
                 ? Ip.endpoint(address).host()
                 : null;
+        isInHouse = address != null && elsewhere && machineHost != null && Reach.isPrivate(address.getAddress());
         if (address != null) {
             way = new NetworkPath(
                     null, false, machineHost != null ? whyAt(machineHost) : "a path through the routers is open");

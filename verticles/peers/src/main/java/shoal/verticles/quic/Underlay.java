@@ -37,6 +37,7 @@ final class Underlay extends ChannelDuplexHandler {
     private final Map<InetSocketAddress, Carrier> carriers = new HashMap<>();
     private final Set<Channel> unflushed = new LinkedHashSet<>();
     private @Nullable ChannelHandlerContext context;
+    private @Nullable JoinedDatagrams joined;
     private int aliases;
     private boolean reading;
     private boolean written;
@@ -48,7 +49,8 @@ final class Underlay extends ChannelDuplexHandler {
         void carry(ByteBuf datagram, ChannelPromise promise);
 
         /** The address that the datagrams really come from; null if a relay hides it. */
-        @Nullable InetSocketAddress origin();
+        @Nullable
+        InetSocketAddress origin();
     }
 
     /** @param ours reads each {@link Datagram} with its sender; it retains what it keeps */
@@ -60,6 +62,7 @@ final class Underlay extends ChannelDuplexHandler {
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
+        joined = new JoinedDatagrams(added);
         opened(added.channel());
     }
 
@@ -75,6 +78,10 @@ final class Underlay extends ChannelDuplexHandler {
 
     private ChannelHandlerContext context() {
         return Objects.requireNonNull(context, "the socket is not open");
+    }
+
+    JoinedDatagrams joined() {
+        return Objects.requireNonNull(joined, "the socket is not open");
     }
 
     Channel socket() {
@@ -108,7 +115,8 @@ final class Underlay extends ChannelDuplexHandler {
         carriers.remove(alias);
     }
 
-    @Nullable Carrier carrier(InetSocketAddress alias) {
+    @Nullable
+    Carrier carrier(InetSocketAddress alias) {
         return carriers.get(alias);
     }
 
@@ -182,9 +190,9 @@ final class Underlay extends ChannelDuplexHandler {
             return;
         }
         ByteBuf bytes = packet.content();
-        if (packet instanceof SegmentedDatagramPacket joined) {
-            while (bytes.readableBytes() > joined.segmentSize()) {
-                write(bytes.readRetainedSlice(joined.segmentSize()), packet.recipient(), newPromise());
+        if (packet instanceof SegmentedDatagramPacket several) {
+            while (bytes.readableBytes() > several.segmentSize()) {
+                write(bytes.readRetainedSlice(several.segmentSize()), packet.recipient(), newPromise());
             }
         }
         write(bytes, packet.recipient(), promise);
@@ -200,6 +208,7 @@ final class Underlay extends ChannelDuplexHandler {
             succeedLater(promise);
         } else {
             written = true;
+            joined().write();
             context().write(new DatagramPacket(datagram, to), promise);
         }
     }
@@ -263,6 +272,7 @@ final class Underlay extends ChannelDuplexHandler {
     @Override
     public void flush(ChannelHandlerContext from) {
         written = false;
+        joined().write();
         while (!unflushed.isEmpty()) {
             Channel tunnel = unflushed.iterator().next();
             unflushed.remove(tunnel);
