@@ -841,23 +841,31 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** Forces all data to disk and unlocks the directory. */
+    /** Forces all data to disk and unlocks the directory, even if the disk is full. */
     @Override
     public synchronized void close() throws IOException {
-        for (StoreEntry entry : entries.values()) {
-            forceToDisk(entry);
-            synchronized (entry) {
-                if (entry.map != null) {
-                    entry.sync();
+        try (lock) {
+            try {
+                for (StoreEntry entry : entries.values()) {
+                    forceToDisk(entry);
+                    synchronized (entry) {
+                        if (entry.map != null) {
+                            entry.sync();
+                        }
+                    }
                 }
-                entry.close();
+            } finally {
+                for (StoreEntry entry : entries.values()) {
+                    synchronized (entry) {
+                        entry.close();
+                    }
+                }
+                entries.clear();
+                names.clear();
+                integrity.close();
+                BusyFiles.reclaim();
             }
         }
-        entries.clear();
-        names.clear();
-        integrity.close();
-        BusyFiles.reclaim();
-        lock.close();
     }
 
     // ----------------------------------------------------------------------------------------------- inside

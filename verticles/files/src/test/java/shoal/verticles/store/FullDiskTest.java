@@ -1,0 +1,35 @@
+package shoal.verticles.store;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.disk.WriteFaults;
+
+class FullDiskTest {
+    @Test
+    void aStoreThatWasClosedOnAFullDiskOpensAgain(@TempDir Path directory) throws IOException {
+        Metainfo file =
+                new FileHasher(BlockHasher.plain()).hash(Files.write(directory.resolve("file"), new byte[1 << 20]));
+        Path root = directory.toRealPath().resolve("store");
+        ShardStore store = ShardStore.open(root, BlockHasher.plain());
+        store.begin(file);
+        assertTrue(store.write(
+                file.piecesRoot(), 0, ByteBuffer.allocate(file.pieces().sizeOf(0))));
+        try (var _ = new WriteFaults(root, 0)) {
+            assertThrows(IOException.class, store::close);
+        }
+        try (ShardStore again = ShardStore.open(root, BlockHasher.plain())) {
+            assertEquals(
+                    1, again.find(file.piecesRoot()).orElseThrow().verified().count());
+        }
+    }
+}
