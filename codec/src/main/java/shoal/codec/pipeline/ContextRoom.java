@@ -1,6 +1,7 @@
 package shoal.codec.pipeline;
 
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
@@ -53,7 +54,8 @@ final class ContextRoom {
     }
 
     /** Returns why the stages of this route are to be set up anew now, or null. Each reason is given once. */
-    @Nullable String takeReasonToRejoin(Way way) {
+    @Nullable
+    String takeReasonToRejoin(Way way) {
         if (canOfferMore(way)) {
             offeredBesideOldLayers = false;
             return "the old layers have made room for a longer context";
@@ -82,6 +84,20 @@ final class ContextRoom {
         return stages.stream()
                 .mapToInt(stage -> contextOf(stage.node(), stages, positions))
                 .anyMatch(held -> held > 0 && held < positions);
+    }
+
+    /** Whether a move brings paged experts into the memory of more nodes, which is worth a pause. */
+    boolean easesPaging(RouteJob moving, Way old) {
+        return pages(Holdings.stagesOf(old), moving.context)
+                && (Set.copyOf(moving.nodes).size() > Set.copyOf(old.nodes()).size()
+                        || !pages(Holdings.stagesOf(moving.cut, moving.nodes), moving.context));
+    }
+
+    boolean pages(List<Holding> stages, int positions) {
+        return positions > 0
+                && stages.stream()
+                        .anyMatch(stage -> roster.memoryBytes(stage.node()) > 0
+                                && contextOf(stage.node(), stages, positions) == 0);
     }
 
     /** Whether a node would offer its new stages a shorter context, because it still computes its old ones. */

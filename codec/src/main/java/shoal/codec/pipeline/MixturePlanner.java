@@ -135,11 +135,7 @@ public final class MixturePlanner {
 
     private @Nullable Choice choose(String placeBy, @Nullable NodeId trunk, List<PlacementPlanner.Candidate> nodes) {
         Option layers = byLayers(nodes, 1);
-        Option paged = RESIDENT_SHARES.stream()
-                .map(share -> layers != null ? null : byLayers(nodes, share))
-                .filter(Objects::nonNull)
-                .findFirst()
-                .orElse(null);
+        Option paged = layers != null ? null : paged(nodes);
         Option experts = nodes.stream()
                 .map(node -> byExperts(node, placeBy.equals("experts")))
                 .filter(Objects::nonNull)
@@ -160,6 +156,26 @@ public final class MixturePlanner {
         return new Choice(
                 chosen,
                 Stream.of(layers, experts, paged).filter(Objects::nonNull).toList());
+    }
+
+    private @Nullable Option paged(List<PlacementPlanner.Candidate> nodes) {
+        return RESIDENT_SHARES.stream()
+                .map(share -> byLayers(nodes, share))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** The quickest plan in which one node pages all layers from its own disk; null if no node has them all. */
+    public @Nullable Choice fromOneDisk() {
+        return question.candidates().stream()
+                .filter(node -> heldBytes(node) == 0
+                        && node.held().size() == mixture.parts().size())
+                .map(node -> paged(List.of(node)))
+                .filter(Objects::nonNull)
+                .min(Comparator.comparingLong(Option::tokenNanos))
+                .map(option -> new Choice(option, List.of(option)))
+                .orElse(null);
     }
 
     private long limitOf(NodeId node) {

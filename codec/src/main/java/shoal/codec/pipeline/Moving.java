@@ -40,7 +40,7 @@ public final class Moving {
         return missingBytes(fit) >= NOTABLE_BYTES;
     }
 
-    private static long missingBytes(Fitting.Fit fit) {
+    static long missingBytes(Fitting.Fit fit) {
         PlacementPlanner.Question question = fit.cut().question();
         return question.candidates().stream()
                 .mapToLong(node -> IntStream.range(0, question.partBytes().size())

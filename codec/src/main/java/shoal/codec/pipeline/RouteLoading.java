@@ -50,7 +50,9 @@ record RouteLoading(
         routes.job.nodes = nodes;
         countContext(routes.job, context);
         if (routes.serving != null && room.isCramped(routes.job, routes.serving)) {
-            if (!room.isShort(routes.job.context) && !roster.isLeaving(routes.serving)) {
+            if (!room.isShort(routes.job.context)
+                    && !room.easesPaging(routes.job, routes.serving)
+                    && !roster.isLeaving(routes.serving)) {
                 outcomes.fail(routes.job, JobOutcomes.NO_ROOM_FOR_BOTH + ".", false);
                 return;
             }

@@ -143,11 +143,14 @@ record RoutePlanning(
                 && Holdings.stagesOf(plan.cut(), plan.nodes()).stream().allMatch(layers.holdings()::allows);
     }
 
-    /** A move for speed waits for a long prompt, which it would interrupt, and whose load distorts the nodes' measured speeds. */
+    /** A move for speed waits for a long prompt, which it would interrupt, and whose load distorts the nodes' measured speeds. Among nodes that page, it waits for any answer, since a new stage begins without its experts. */
     private boolean canWait(UpkeepInput.Planned plan) {
-        return turn.readsLongPrompt()
-                && !room.isShort(plan.context())
+        return !room.isShort(plan.context())
                 && routes.serving instanceof Way way
+                && (turn.readsLongPrompt()
+                        || turn.answers() > 0
+                                && room.pages(Holdings.stagesOf(way), plan.context())
+                                && room.pages(Holdings.stagesOf(plan.cut(), plan.nodes()), plan.context()))
                 && way.nodes().stream()
                         .allMatch(node ->
                                 roster.memoryBytes(node) > 0); // A machine that stands back for its user offers none.

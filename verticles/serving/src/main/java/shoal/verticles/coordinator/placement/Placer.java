@@ -265,12 +265,24 @@ public final class Placer {
                     cuts,
                     cut -> model.experts().isEmpty() || needsLayers
                             ? null
-                            : new MixturePlanner(
-                                            cut.question(),
-                                            new MixturePlanner.Mixture(model.experts(), cut.parts()),
-                                            paging)
+                            : mixture(model, cut, paging)
                                     .choose(profile.coordinator().placeBy(), trunk));
             Fitting.Fit fit = wish.isFirst() ? fitting.placeFirst() : fitting.place();
+            // Answers wait, and one node reads its disk far sooner than others fetch gigabytes. They get their layers
+            // afterwards.
+            Fitting.Cut finest = cuts.getLast();
+            if (wish.keep()
+                    && model.isUnsplit()
+                    && !profile.coordinator().placeBy().equals("experts")
+                    && fit.pagesAndFetches()
+                    && mixture(model, finest, paging).fromOneDisk() instanceof MixturePlanner.Choice alone) {
+                return cut(
+                        model,
+                        finest.ranges(),
+                        alone.chosen().question(),
+                        alone.chosen().plan(),
+                        alone);
+            }
             // A failover must not wait for more than it needs, and nodes divide their spare memory among their models
             // anyway.
             if (!wish.keep()
@@ -288,6 +300,10 @@ public final class Placer {
         } catch (PlacementPlanner.NoPlacementException refusal) {
             throw explained(model, nodes, refusal);
         }
+    }
+
+    private static MixturePlanner mixture(Model model, Fitting.Cut cut, Map<NodeId, Result.Paging> paging) {
+        return new MixturePlanner(cut.question(), new MixturePlanner.Mixture(model.experts(), cut.parts()), paging);
     }
 
     private Fitting.Cut cutOf(
