@@ -42,9 +42,9 @@ public final class Fitting {
      * @param mixture null for a dense model
      */
     public record Fit(Cut cut, PlacementPlan plan, MixturePlanner.@Nullable Choice mixture) {
-        /** Whether experts do not fit, and a node also lacks layers that it is to compute. */
-        public boolean pagesAndFetches() {
-            return Moving.kind(this) != MixturePlanner.Kind.LAYERS && Moving.missingBytes(this) > 0;
+        /** Whether a node lacks layers that it is to compute. */
+        public boolean fetches() {
+            return Moving.missingBytes(this) > 0;
         }
 
         /** As {@link CutCosts#positions}. */

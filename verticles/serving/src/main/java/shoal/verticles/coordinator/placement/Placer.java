@@ -274,7 +274,7 @@ public final class Placer {
             if (wish.keep()
                     && model.isUnsplit()
                     && !profile.coordinator().placeBy().equals("experts")
-                    && fit.pagesAndFetches()
+                    && pagesBadly(fit, nodes)
                     && mixture(model, finest, paging).fromOneDisk() instanceof MixturePlanner.Choice alone) {
                 return cut(
                         model,
@@ -300,6 +300,26 @@ public final class Placer {
         } catch (PlacementPlanner.NoPlacementException refusal) {
             throw explained(model, nodes, refusal);
         }
+    }
+
+    /** Whether a node gets a further stage beside those that nearly fill it. They keep their experts, so hardly a context would be left. */
+    private static boolean isCrammed(Result.Capabilities node, Fitting.Fit fit) {
+        List<LayerRange> stages = IntStream.range(0, fit.cut().parts().size())
+                .filter(part -> fit.plan().placement().first(part).equals(node.node()))
+                .mapToObj(fit.cut().ranges()::get)
+                .toList();
+        List<Result.LoadedShard> staying = node.loaded().stream()
+                .filter(has -> stages.contains(has.layers()))
+                .toList();
+        return staying.size() < stages.size()
+                && staying.stream().mapToLong(Result.LoadedShard::memoryBytes).sum() > node.memoryBytes() / 4 * 3;
+    }
+
+    /** Whether the survivors of a loss would page experts together only after a long wait, or with hardly a context. */
+    private static boolean pagesBadly(Fitting.Fit fit, List<Result.Capabilities> nodes) {
+        return fit.mixture() instanceof MixturePlanner.Choice choice
+                && choice.chosen().kind() != MixturePlanner.Kind.LAYERS
+                && (fit.fetches() || nodes.stream().anyMatch(node -> isCrammed(node, fit)));
     }
 
     private static MixturePlanner mixture(Model model, Fitting.Cut cut, Map<NodeId, Result.Paging> paging) {
