@@ -54,8 +54,7 @@ final class ContextRoom {
     }
 
     /** Returns why the stages of this route are to be set up anew now, or null. Each reason is given once. */
-    @Nullable
-    String takeReasonToRejoin(Way way) {
+    @Nullable String takeReasonToRejoin(Way way) {
         if (canOfferMore(way)) {
             offeredBesideOldLayers = false;
             return "the old layers have made room for a longer context";

@@ -63,8 +63,7 @@ final class HostStage implements CompiledStage {
         leader = next;
     }
 
-    @Nullable
-    GroupLeader leader() {
+    @Nullable GroupLeader leader() {
         return leader;
     }
 

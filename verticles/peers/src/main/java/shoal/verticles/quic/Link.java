@@ -434,8 +434,7 @@ final class Link implements Underlay.Carrier {
         return remote;
     }
 
-    @Nullable
-    String machineHost() {
+    @Nullable String machineHost() {
         return machineHost;
     }
 

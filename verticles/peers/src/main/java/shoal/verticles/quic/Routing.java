@@ -137,8 +137,7 @@ final class Routing {
         return routes;
     }
 
-    @Nullable
-    RelayAccess relay(Route route) {
+    @Nullable RelayAccess relay(Route route) {
         if (server != null && route.equals(server.route())) {
             return server;
         }
@@ -151,8 +150,7 @@ final class Routing {
     }
 
     /** The link that carries a connection; null for plain QUIC. */
-    @Nullable
-    Link linkOf(QuicConnection connection) {
+    @Nullable Link linkOf(QuicConnection connection) {
         InetSocketAddress remote = Ip.literal(Greeting.remote(connection));
         return remote != null && underlay.carrier(remote) instanceof Link link ? link : null;
     }

@@ -49,8 +49,7 @@ final class Underlay extends ChannelDuplexHandler {
         void carry(ByteBuf datagram, ChannelPromise promise);
 
         /** The address that the datagrams really come from; null if a relay hides it. */
-        @Nullable
-        InetSocketAddress origin();
+        @Nullable InetSocketAddress origin();
     }
 
     /** @param ours reads each {@link Datagram} with its sender; it retains what it keeps */
@@ -115,8 +114,7 @@ final class Underlay extends ChannelDuplexHandler {
         carriers.remove(alias);
     }
 
-    @Nullable
-    Carrier carrier(InetSocketAddress alias) {
+    @Nullable Carrier carrier(InetSocketAddress alias) {
         return carriers.get(alias);
     }
 

@@ -149,8 +149,7 @@ final class PipelineStage implements AutoCloseable {
         return this;
     }
 
-    @Nullable
-    StagePaging paging() {
+    @Nullable StagePaging paging() {
         return paging;
     }
 
@@ -198,8 +197,7 @@ final class PipelineStage implements AutoCloseable {
      * Runs a micro-batch of token ids. Gives the frame to send, or null for one that is of another epoch, came twice, or waits for layers
      * that are still on their way ({@link #goOn}).
      */
-    @Nullable
-    Frame run(Command.ExecuteTask task, Frame.TokenBatch batch) {
+    @Nullable Frame run(Command.ExecuteTask task, Frame.TokenBatch batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -256,8 +254,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** Runs a micro-batch of the stage before. */
-    @Nullable
-    Frame run(Command.ExecuteTask task, Frame.Activation batch) {
+    @Nullable Frame run(Command.ExecuteTask task, Frame.Activation batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -354,8 +351,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** More layers may have come: the first micro-batch that can goes on. Null if none can. */
-    @Nullable
-    Step goOn() {
+    @Nullable Step goOn() {
         int reached = stage.layersHere();
         for (Waiting next : waiting) {
             int computed = next.batch().layers();
@@ -418,8 +414,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** As {@link shoal.bridge.prefix.StageSessions#fork}. */
-    @Nullable
-    SequenceMemory forkAtPage(long session, int most) {
+    @Nullable SequenceMemory forkAtPage(long session, int most) {
         early.undo();
         SequenceMemory memory = sequences.get(session);
         if (memory == null || !waiting.isEmpty()) {
@@ -480,8 +475,7 @@ final class PipelineStage implements AutoCloseable {
      *
      * @param order in which the kernels here add numbers
      */
-    @Nullable
-    Frame nextCopy(Command.ExecuteTask task, String order) {
+    @Nullable Frame nextCopy(Command.ExecuteTask task, String order) {
         if (!waiting.isEmpty()) {
             return null; // The sequences still lack layers.
         }
@@ -653,8 +647,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** What it sent of these slices before, for the stage that took over behind it; null as in {@link #run}. */
-    @Nullable
-    Frame replay(Command.ExecuteTask task, BatchHead head) {
+    @Nullable Frame replay(Command.ExecuteTask task, BatchHead head) {
         if (!ledger.take(head)) {
             return null;
         }

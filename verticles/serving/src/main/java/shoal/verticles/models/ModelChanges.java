@@ -125,7 +125,7 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
                     follow(
                             name, entry, survey,
                             order); // What seemed to be coming was a check of old files, or a pull whose machine is off
-                                    // now.
+                    // now.
                     return;
                 }
             }
