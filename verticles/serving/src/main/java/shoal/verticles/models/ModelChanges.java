@@ -122,10 +122,8 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
                     if (own != null || now.state() == Survey.State.FAILED) {
                         throw new CommandException(name.shown() + ": " + now.reason());
                     }
-                    follow(
-                            name, entry, survey,
-                            order); // What seemed to be coming was a check of old files, or a pull whose machine is off
-                    // now.
+                    // What seemed to be coming was a check of old files, or a pull whose machine is off now.
+                    follow(name, entry, survey, order);
                     return;
                 }
             }

@@ -268,8 +268,7 @@ public final class Placer {
                             : mixture(model, cut, paging)
                                     .choose(profile.coordinator().placeBy(), trunk));
             Fitting.Fit fit = wish.isFirst() ? fitting.placeFirst() : fitting.place();
-            // Answers wait, and one node reads its disk far sooner than others fetch gigabytes. They get their layers
-            // afterwards.
+            // Answers wait, and one node reads its disk far sooner than others fetch gigabytes.
             Fitting.Cut finest = cuts.getLast();
             if (wish.keep()
                     && model.isUnsplit()
