@@ -59,6 +59,7 @@ public final class ShardStore implements AutoCloseable {
     private final PartialFiles partials;
     private final FileHasher hasher;
     private final StoreLock lock;
+    private boolean closed;
     private final StoreNotes notes;
     private final KnownTorrents torrents;
     private final Integrity integrity;
@@ -418,6 +419,9 @@ public final class ShardStore implements AutoCloseable {
      * @throws IOException if the quota or the disk has no room
      */
     public synchronized StoredFile begin(Metainfo metainfo, long wantedBytes) throws IOException {
+        if (closed) {
+            throw new IOException(root + " is closed");
+        }
         StoreEntry entry = entries.get(metainfo.piecesRoot());
         if (entry != null && entry.isDamagedWhole()) {
             entry = makeRepairable(entry);
@@ -844,6 +848,7 @@ public final class ShardStore implements AutoCloseable {
     /** Forces all data to disk and unlocks the directory, even if the disk is full. */
     @Override
     public synchronized void close() throws IOException {
+        closed = true;
         try (lock) {
             try {
                 for (StoreEntry entry : entries.values()) {

@@ -27,6 +27,7 @@ class FullDiskTest {
         try (var _ = new WriteFaults(root, 0)) {
             assertThrows(IOException.class, store::close);
         }
+        assertThrows(IOException.class, () -> store.begin(file), "a late download must not write into a closed store");
         try (ShardStore again = ShardStore.open(root, BlockHasher.plain())) {
             assertEquals(
                     1, again.find(file.piecesRoot()).orElseThrow().verified().count());
