@@ -93,7 +93,8 @@ public final class ComputePool implements AutoCloseable {
     public int pieces(long multiplications) {
         if (multiplications < WORTH_A_THREAD || threads() == 1) {
             return 1;
-        } // The more threads wait for the last piece, the shorter it should be.
+        }
+        // The more threads wait for the last piece, the shorter it should be.
         int least = LEAST_PIECES_PER_THREAD + Math.min(5, threads() / 3);
         return threads() * Math.clamp(multiplications / WORTH_A_PIECE / threads(), least, MOST_PIECES_PER_THREAD);
     }

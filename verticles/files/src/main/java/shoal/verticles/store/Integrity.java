@@ -314,6 +314,10 @@ public final class Integrity {
         return damagedFiles.contains(file);
     }
 
+    public boolean isDamaged(Path file) throws IOException {
+        return isDamaged(Fingerprint.of(file));
+    }
+
     /** Closes a file that the store has forgotten. One that is in use stays open for checks, and may just have been overwritten. */
     void retire(StoreEntry entry) throws IOException {
         boolean held = isHeld(entry);

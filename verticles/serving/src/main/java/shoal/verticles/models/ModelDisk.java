@@ -239,10 +239,11 @@ final class ModelDisk {
     /** The size of the changed file behind the link of {@code up}, until it is hashed and listed in place of these weights; 0 if it is cut short. */
     long unhashedBytes(Frame.FileEntry weights) {
         Path link = book.namedLinks().resolve(weights.name());
-        if (store.find(weights.piecesRoot()).isPresent()) {
-            return 0;
-        }
         try {
+            // A repair may have begun a partial file of the old weights, which says nothing about the link.
+            if (hasWhole(weights.piecesRoot()) || store.integrity().isDamaged(link)) {
+                return 0;
+            }
             GgufLength.requireAll(link, Files.size(link));
             return Files.size(link);
         } catch (IOException notWhole) {
