@@ -161,7 +161,18 @@ final class ReadmeIT {
                     }
                 },
                 testbed::said);
-        assertEquals(before, complete(model, "Once upon a time", 16).path("choices"), testbed::said);
+        // One piece is repaired by now. The finding of each other one may still end an answer.
+        JsonNode after;
+        int findings = 0;
+        do {
+            after = Checkout.JSON.readTree(desk.request(
+                            "POST",
+                            "/v1/completions",
+                            completion(model, "Once upon a time", 16).toString())
+                    .body());
+        } while (after.at("/error/message").asString("").contains("is damaged on laptop")
+                && findings++ < places.length);
+        assertEquals(before, after.path("choices"), testbed::said);
     }
 
     /**
@@ -186,14 +197,16 @@ final class ReadmeIT {
     }
 
     private static JsonNode complete(String model, String prompt, int tokens) throws Exception {
-        return post(
-                "/v1/completions",
-                Checkout.JSON
-                        .createObjectNode()
-                        .put("model", model)
-                        .put("prompt", prompt)
-                        .put("max_tokens", tokens)
-                        .put("temperature", 0));
+        return post("/v1/completions", completion(model, prompt, tokens));
+    }
+
+    private static ObjectNode completion(String model, String prompt, int tokens) {
+        return Checkout.JSON
+                .createObjectNode()
+                .put("model", model)
+                .put("prompt", prompt)
+                .put("max_tokens", tokens)
+                .put("temperature", 0);
     }
 
     private static JsonNode post(String path, ObjectNode request) throws Exception {
