@@ -423,6 +423,10 @@ public final class ShardStore implements AutoCloseable {
             throw new IOException(root + " is closed");
         }
         StoreEntry entry = entries.get(metainfo.piecesRoot());
+        if (entry != null && entry.isDamagedWhole() && !entry.isUnchanged()) {
+            sweep(); // A repair would hide from the listeners that the file was written over.
+            entry = entries.get(metainfo.piecesRoot());
+        }
         if (entry != null && entry.isDamagedWhole()) {
             entry = makeRepairable(entry);
         }
