@@ -181,6 +181,25 @@ class RottenFileTest {
     }
 
     @Test
+    void aFileThatIsWrittenOverIsReportedGoneThoughARepairBeginsFirst() throws Exception {
+        Peer first = withUsersCopy();
+        fetch(first, new Local.Part.Header());
+        first.close();
+        Rot.at(usersCopy, IN_FIRST_LAYERS);
+        Peer node = withUsersCopy();
+        fetch(node, FIRST_LAYERS);
+        scrub(node, new AtomicBoolean(), new Semaphore(0), ScrubVerticle.INTERVAL);
+        awaitDamage(IN_FIRST_LAYERS);
+        var gone = new LinkedBlockingQueue<Path>();
+        node.store.onRemoved(file -> gone.add(file.path()));
+
+        Files.write(usersCopy, Arrays.copyOf(bytes, bytes.length + 1));
+        node.store.begin(model, 0);
+
+        assertEquals(List.of(usersCopy.toRealPath()), List.copyOf(gone));
+    }
+
+    @Test
     void theHeaderOfAUsersFileIsCheckedBeforeItIsRead() throws Exception {
         Peer node = withUsersCopy();
         fetch(node, new Local.Part.Header());
