@@ -331,6 +331,7 @@ public record Profile(
             @Nullable Integer proxyPort,
             @Nullable String certFile,
             @Nullable String certKeyFile,
+            @Nullable String certPasswordFile,
             int authority,
             @Nullable String keyFile,
             List<String> hosts,

@@ -54,6 +54,8 @@ public final class ProfileReader {
             "api",
             "certKeyFile",
             "api",
+            "certPasswordFile",
+            "api",
             "chatTemplate",
             "coordinator");
 

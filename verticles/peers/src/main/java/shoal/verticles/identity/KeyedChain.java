@@ -124,7 +124,7 @@ public record KeyedChain(PrivateKey key, List<X509Certificate> chain) {
                 .map(block -> new Block(block.group(1), block.group(2)))
                 .toList();
         if (wanted.isEmpty()) {
-            throw new MalformedException("there is no " + kind + " in PEM");
+            throw new MalformedException("there is no " + kind);
         }
         return wanted;
     }

@@ -5,7 +5,9 @@ import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.net.KeyCertOptions;
 import java.io.IOException;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.Principal;
@@ -46,7 +48,7 @@ public final class ServerKeys {
     private volatile @Nullable KeyedChain ofSwarm;
     private volatile @Nullable KeyedChain named;
     private volatile @Nullable String trouble;
-    private List<String> texts = List.of();
+    private List<Object> contents = List.of();
     private boolean isStrict;
 
     public ServerKeys(Profile.Api settings) {
@@ -82,7 +84,7 @@ public final class ServerKeys {
                             : unusable instanceof AccessDeniedException
                                     ? "this user may not read " + unusable.getMessage()
                                     : String.valueOf(unusable.getMessage()).replaceFirst("\\.$", ""))
-                    + ". Name the whole chain there, and its key in api.certKeyFile, both as PEM."
+                    + ". Name the whole chain there, and its key in api.certKeyFile, as PEM, DER or PKCS #12."
                     + (before == null ? "" : " The certificate from before is still served.");
         }
         if (isStrict && named == null && found != null) {
@@ -104,14 +106,17 @@ public final class ServerKeys {
         if (file == null) {
             return settings.certKeyFile() == null ? null : "api.certKeyFile is set without api.certFile. Set both.";
         }
-        List<String> read = List.of(
-                TextFile.read(Path.of(file)),
-                TextFile.read(Path.of(Objects.requireNonNullElse(settings.certKeyFile(), file))));
+        byte[] chain = Files.readAllBytes(Path.of(file));
+        byte[] key = Files.readAllBytes(Path.of(Objects.requireNonNullElse(settings.certKeyFile(), file)));
+        String password = settings.certPasswordFile() instanceof String path
+                ? TextFile.read(Path.of(path)).lines().findFirst().orElse("")
+                : "";
+        List<Object> read = List.of(ByteBuffer.wrap(chain), ByteBuffer.wrap(key), password);
         KeyedChain held = named;
-        if (held == null || !read.equals(texts)) {
-            held = KeyedChain.parse(read.getFirst(), read.getLast());
+        if (held == null || !read.equals(contents)) {
+            held = KeyedChain.parse(CertificateFile.asPem(chain, password), CertificateFile.asPem(key, password));
             named = held;
-            texts = read;
+            contents = read;
             LOG.info("serves the certificate for {} from {}", held.names(), file);
         }
         return held.hasExpired(now) ? "the certificate in api.certFile " + file + " has expired. Renew it." : null;

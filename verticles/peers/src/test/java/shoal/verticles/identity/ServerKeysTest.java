@@ -26,6 +26,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -97,6 +98,35 @@ final class ServerKeysTest {
         int port = serve(vertx, keys);
         shakeHands(port, "llm.example", text("llm.example.crt"));
         shakeHands(port, names.numbered(3), held.root());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"ec", "rsa"})
+    void derAndPkcs12AreReadByTheirContent(String kind, Vertx vertx) throws Exception {
+        var openssl = new OpenSsl(folder);
+        openssl.selfSign("llm.example", kind);
+        openssl.run("x509 -in llm.example.crt -outform DER -out a.cer");
+        openssl.run("pkey -in llm.example.key -outform DER -out a.key");
+        openssl.run("pkcs8 -topk8 -nocrypt -in llm.example.key -outform DER -out b.key");
+        openssl.run("pkcs12 -export -in llm.example.crt -inkey llm.example.key -passout pass: -out open.pfx");
+        openssl.run("pkcs12 -export -in llm.example.crt -inkey llm.example.key -passout pass:tide -out locked.pfx");
+        for (ServerKeys keys : List.of(keys("a.cer", "a.key"), keys("a.cer", "b.key"), keys("open.pfx", "open.pfx"))) {
+            assertNull(keys.trouble());
+            shakeHands(serve(vertx, keys), "llm.example", text("llm.example.crt"));
+        }
+        assertTrue(keys("locked.pfx", "locked.pfx").trouble().contains("it has a password"));
+
+        Path password = Files.writeString(folder.resolve("password"), "ebb");
+        var locked = new ServerKeys(new ProfileReader()
+                .set("api.certFile=" + folder.resolve("locked.pfx"))
+                .set("api.certPasswordFile=" + password)
+                .read()
+                .api());
+        locked.reread(Instant.now());
+        assertTrue(locked.trouble().contains("is wrong"), locked.trouble());
+        Files.writeString(password, "\uFEFFtide\r\n");
+        locked.reread(Instant.now());
+        assertNull(locked.trouble());
     }
 
     @Test
