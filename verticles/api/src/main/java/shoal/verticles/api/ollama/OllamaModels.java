@@ -28,6 +28,9 @@ record OllamaModels(Pictures pictures) {
 
     private static final String NEVER = "2200-01-01T00:00:00Z";
 
+    /** Continue takes this word in a template as the sign of fill-in-the-middle. As a comment, it changes no prompt. */
+    private static final String FILLS_GAPS = "{# fills in the middle: .Suffix #}";
+
     ObjectNode tags(SwarmPicture swarm) {
         return listing(swarm.models().stream().map(this::entry));
     }
@@ -65,7 +68,13 @@ record OllamaModels(Pictures pictures) {
         ObjectNode json = entry(card)
                 .put("modelfile", ModelfileText.write(ModelName.tagged(card.name()), card.preset()))
                 .put("parameters", parameters(card))
-                .put("template", facts.chatTemplate());
+                .put(
+                        "template",
+                        (facts.capabilities().contains("insert")
+                                                && !facts.chatTemplate().contains(".Suffix")
+                                        ? FILLS_GAPS
+                                        : "")
+                                + facts.chatTemplate());
         if (!card.preset().system().isEmpty()) {
             json.put("system", card.preset().system());
         }
