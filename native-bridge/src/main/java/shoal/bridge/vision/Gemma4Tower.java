@@ -82,11 +82,15 @@ final class Gemma4Tower implements VisionTower {
             values[i] = 2 * values[i] - 1;
         }
         Rows stream = embedding.apply(pixels);
+        addPositions(weights, positions, stream, patches, chunk);
+        return stream;
+    }
+
+    static void addPositions(VisionWeights weights, HostWeights positions, Rows stream, Patches patches, Chunk chunk) {
         for (int i = 0; i < chunk.count(); i++) {
             Linear.addTo(stream, i, weights.row(positions, patches.column(chunk.first() + i)), 1);
             Linear.addTo(stream, i, weights.row(positions, positions.rows() / 2 + patches.row(chunk.first() + i)), 1);
         }
-        return stream;
     }
 
     @Override

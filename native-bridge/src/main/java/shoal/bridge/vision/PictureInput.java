@@ -36,7 +36,7 @@ public record PictureInput(String architecture, @Nullable ProjectorKind kind, in
         if (kind == null) {
             throw new MalformedException(whyBlind(""));
         }
-        if (projector.kind() != kind || projector.vectorWidth() != vectorWidth) {
+        if (!projector.kind().begin.equals(kind.begin) || projector.vectorWidth() != vectorWidth) {
             throw new MalformedException("it is the projector of another model (" + projector.kind() + " with "
                     + projector.vectorWidth() + " values a token, where this one needs " + kind + " with " + vectorWidth
                     + "); take the mmproj file from this model's repository");

@@ -22,7 +22,7 @@ public final class Projector implements AutoCloseable {
     private final ProjectorConfig config;
     private final HostKernels kernels;
     private final VisionWeights weights;
-    private final VisionTower tower;
+    private final PatchEmbedding embedding;
 
     /**
      * @param settings of CPU kernels
@@ -32,11 +32,12 @@ public final class Projector implements AutoCloseable {
         config = ProjectorConfig.of(file.header());
         kernels = (HostKernels) KernelChoice.of(settings).provider().open(settings);
         try {
-            weights = new VisionWeights(file, kernels);
+            weights = new VisionWeights(file, kernels, config.kind() != ProjectorKind.GEMMA4UV);
             int patchValues = Pixels.CHANNELS * config.patch() * config.patch();
-            tower = switch (config.kind()) {
+            embedding = switch (config.kind()) {
                 case QWEN3VL_MERGER -> new Qwen3VlTower(weights, patchValues);
                 case GEMMA4V -> new Gemma4Tower(weights, patchValues, config.merge() * config.merge());
+                case GEMMA4UV -> new Gemma4Embedding(weights, patchValues);
                 case IDEFICS3 -> {
                     int perToken = config.merge() * config.merge();
                     yield new Idefics3Tower(
@@ -115,7 +116,7 @@ public final class Projector implements AutoCloseable {
         private final HostEncoder encoder = kernels.encoder();
         private final Patches patches;
         private final BooleanSupplier cancelled;
-        private final PatchRope rope;
+
         private final float[] stream;
         private final float[] queries;
         private final float[] vectors;
@@ -123,24 +124,29 @@ public final class Projector implements AutoCloseable {
         Pass(Patches patches, BooleanSupplier cancelled) {
             this.patches = patches;
             this.cancelled = cancelled;
-            rope = new PatchRope(weights.headSize, tower.ropeBase(), Math.max(patches.rows(), patches.columns()));
+
             stream = new float[patches.count() * weights.hidden];
             queries = new float[stream.length];
             vectors = new float[Math.multiplyExact(patches.count() / patches.perToken(), config.vectorWidth())];
         }
 
         float[] run() {
+            if (!(embedding instanceof VisionTower tower)) {
+                step(chunk -> output(embedding.embed(patches, chunk), chunk.first(), 0));
+                return vectors;
+            }
+            var rope = new PatchRope(weights.headSize, tower.ropeBase(), Math.max(patches.rows(), patches.columns()));
             step(chunk -> save(tower.embed(patches, chunk), stream, chunk));
             try (HostEncoder.Attention attention =
                     encoder.attention(patches.count(), weights.heads, weights.headSize)) {
                 for (int layer = 0; layer < weights.layers; layer++) {
-                    layer(layer, attention);
+                    layer(tower, rope, layer, attention);
                 }
             }
             return vectors;
         }
 
-        private void layer(int layer, HostEncoder.Attention attention) {
+        private void layer(VisionTower tower, PatchRope rope, int layer, HostEncoder.Attention attention) {
             step(chunk -> {
                 VisionTower.Heads heads = tower.heads(layer, load(stream, chunk));
                 tower.turn(rope, heads.queries(), patches, chunk.first());

@@ -58,6 +58,10 @@ public record ProjectorConfig(
         boolean qwen = kind == ProjectorKind.QWEN3VL_MERGER;
         int merge = qwen ? 2 : number(header, "projector.scale_factor", 3, 4);
         int patch = number(header, "patch_size", 0, MAX_TOKEN_SIDE / merge);
+        if (kind == ProjectorKind.GEMMA4UV) { // A token is one large patch.
+            patch *= merge;
+            merge = 1;
+        }
         int area = patch * merge * patch * merge;
         int deepstack = (int) header.tensors().stream()
                 .filter(tensor -> tensor.name().matches("v\\.deepstack\\.\\d{1,2}\\.fc1\\.weight"))
@@ -116,7 +120,7 @@ public record ProjectorConfig(
                 .orElseThrow(
                         () -> new MalformedException(
                                 (type == null ? "it has no vision encoder" : "its type is " + type)
-                                        + ", and Shoal runs qwen3vl_merger (Qwen3-VL, Qwen 3.5), gemma4v (Gemma 4) and idefics3 (SmolVLM); use one of these models for pictures"));
+                                        + ", and Shoal runs qwen3vl_merger (Qwen3-VL, Qwen 3.5), gemma4v and gemma4uv (Gemma 4) and idefics3 (SmolVLM); use one of these models for pictures"));
     }
 
     /** @param absent 0 for a key that must be there */

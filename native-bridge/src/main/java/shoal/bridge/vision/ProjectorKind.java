@@ -9,7 +9,9 @@ import shoal.codec.gguf.Gguf;
 public enum ProjectorKind {
     QWEN3VL_MERGER("<|vision_start|>", "<|vision_end|>"),
     GEMMA4V("<|image>", "<image|>"),
-    IDEFICS3("<fake_token_around_image>", "<fake_token_around_image>");
+    IDEFICS3("<fake_token_around_image>", "<fake_token_around_image>"),
+    /** Of Gemma 4 12B. It has no layers, and its model takes it as {@link #GEMMA4V}. */
+    GEMMA4UV("<|image>", "<image|>");
 
     /** The tokens before and after a picture. */
     final String begin;

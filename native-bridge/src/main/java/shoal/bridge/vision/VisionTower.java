@@ -5,15 +5,12 @@ import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 
 /** The layers of one kind of projector. Every method works on a chunk of whole tokens, and many threads call it at once. */
-interface VisionTower {
+interface VisionTower extends PatchEmbedding {
     record Heads(Rows queries, Rows keys, Rows values) {}
 
     double ropeBase();
 
     float scoreScale();
-
-    /** The residual stream before the first layer. */
-    Rows embed(Patches patches, Chunk chunk);
 
     /** What a layer's attention reads, before rope. */
     Heads heads(int layer, Rows stream);

@@ -30,16 +30,16 @@ final class VisionWeights {
     private final HostEncoder encoder;
     private final Set<String> used = new HashSet<>();
 
-    VisionWeights(TensorSource file, HostKernels kernels) {
+    VisionWeights(TensorSource file, HostKernels kernels, boolean hasLayers) {
         this.file = file;
         this.kernels = kernels;
         encoder = kernels.encoder();
         Gguf header = file.header();
         hidden = ProjectorConfig.number(header, "embedding_length", 0, 1 << 13);
-        inner = ProjectorConfig.number(header, "feed_forward_length", 0, 1 << 16);
-        heads = ProjectorConfig.number(header, "attention.head_count", 0, hidden);
+        inner = !hasLayers ? 0 : ProjectorConfig.number(header, "feed_forward_length", 0, 1 << 16);
+        heads = !hasLayers ? 1 : ProjectorConfig.number(header, "attention.head_count", 0, hidden);
         headSize = hidden / heads;
-        layers = ProjectorConfig.number(header, "block_count", 0, 100);
+        layers = !hasLayers ? 0 : ProjectorConfig.number(header, "block_count", 0, 100);
         projected = header.requiredInt("clip.vision.projection_dim");
         epsilon = header.requiredFloat("clip.vision.attention.layer_norm_epsilon");
         mean = header.requiredFloats("clip.vision.image_mean");
@@ -104,6 +104,10 @@ final class VisionWeights {
     }
 
     Norm layerNorm(String name, int size) {
+        return layerNorm(name, size, epsilon);
+    }
+
+    Norm layerNorm(String name, int size, float epsilon) {
         return new Norm(vector(name + ".weight", size), vector(name + ".bias", size), epsilon);
     }
 
