@@ -262,9 +262,12 @@ public final class GgufReader {
         int typeId = takeInt();
         GgmlType type = GgmlType.fromId(typeId);
         if (type == null) {
-            throw new MalformedException("tensor " + name + " has type " + Integer.toUnsignedString(typeId)
-                    + " at byte " + grouped(position - 4)
-                    + ", which ggml does not have (or no longer). Convert the model again");
+            throw new MalformedException(
+                    "tensor " + name + " has type " + Integer.toUnsignedString(typeId)
+                            + " at byte " + grouped(position - 4)
+                            + (typeId == 142 || typeId == 143
+                                    ? ", which only Prism ML's fork of llama.cpp has. Take a file that was made for llama.cpp itself"
+                                    : ", which ggml does not have (or no longer), or which is newer than this Shoal. Take another quantisation of the model"));
         }
         long offset = takeLong();
         if (offset < 0 || (offset & (alignment - 1)) != 0) {

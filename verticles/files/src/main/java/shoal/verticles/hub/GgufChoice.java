@@ -12,12 +12,27 @@ import java.util.stream.Stream;
 
 /** Chooses among the GGUF files of a folder by their names. A set of parts counts as one model, under its first part's name. */
 final class GgufChoice {
+    /** Prism ML's name for llama.cpp's Q2_0. Beside it, a file that is named Q2_0 is for their fork. */
+    private static final String TERNARY = "Q2_G64";
+
     /** Without a tag the first of these that exists is taken. */
-    private static final List<String> PREFERRED =
-            List.of("Q4_K_M", "Q4_K_S", "Q4_0", "Q5_K_M", "Q5_K_S", "Q6_K", "Q8_0", "BF16", "F16", "F32");
+    private static final List<String> PREFERRED = List.of(
+            "Q4_K_M",
+            "Q4_K_S",
+            "Q4_0",
+            "Q5_K_M",
+            "Q5_K_S",
+            "Q6_K",
+            "Q8_0",
+            TERNARY,
+            "Q2_0_G64",
+            "Q1_0",
+            "BF16",
+            "F16",
+            "F32");
 
     private static final Pattern QUANTISATION = Pattern.compile(
-            "(?i)(?<![a-z0-9])((UD-)?[IT]?Q\\d(_(\\d|K|NL|X{0,2}[SML])){0,3}|BF16|FP?(16|32)|MXFP4(_MOE)?|NVFP4)(?![a-z0-9])");
+            "(?i)(?<![a-z0-9])((UD-)?[IPT]?Q\\d(_(\\d|K|NL|G(64|128)|X{0,2}[SML])){0,3}|BF16|FP?(16|32)|MXFP4(_MOE)?|NVFP4)(?![a-z0-9])");
     /** Vision projectors and importance matrices are GGUF files too, but no models. */
     private static final Pattern NO_MODEL = Pattern.compile("(?i).*mmproj.*|imatrix.*|.*\\.imatrix\\.gguf|\\..*");
 
@@ -84,6 +99,8 @@ final class GgufChoice {
         String file = firstPart(tag);
         return Stream.of(
                         files.stream().filter(file::equals).toList(),
+                        where(path -> normalised(tag).equals("Q2_0")
+                                && quantisation(path).matches("Q2(_0)?_G64")),
                         quantisedAs(normalised(tag)),
                         quantisedAs("UD-" + normalised(tag)),
                         where(path -> fileName(path).equalsIgnoreCase(file)))

@@ -30,6 +30,9 @@ class GgufChoiceTest {
             m-Q8_0 mtp-m-Q4_K_M                      | Q4_K_M  | ''
             m-MTP-Q4_K_M m-MTP-Q8_0 mtp-m-Q8_0       | Q8_0    | m-MTP-Q8_0
             m-Q8_0 mtp-m-Q8_0                        | mtp-m-Q8_0.gguf | mtp-m-Q8_0
+            m-F16 m-Q2_0 m-PQ2_0 m-Q2_g64            | ''      | m-Q2_g64
+            m-F16 m-Q2_0 m-Q2_g64                    | Q2_0    | m-Q2_g64
+            m-F16 m-Q2_0 m-Q2_g64                    | q2_G64  | m-Q2_g64
             m-Q4_K_M                                 | Q4      | ''
             """)
     void findsTheQuantisationAsPublishersNameIt(String files, String tag, String expected) {
