@@ -6,6 +6,9 @@ import java.util.List;
 public final class Abilities {
     public static final String OVERLAYS = "overlays";
 
+    /** Adapters that change embeddings, biases or norms. */
+    public static final String WIDE_ADAPTERS = "wide-adapters";
+
     /** Llama models that take pictures. */
     public static final String IDEFICS = "idefics3";
 
@@ -16,7 +19,8 @@ public final class Abilities {
     public static final String TABLES = "tables";
 
     /** Those of this version. */
-    public static final List<String> LISTED = List.of(OVERLAYS, IDEFICS, SECTIONS, TABLES, "Q1_0", "Q2_0", "NVFP4");
+    public static final List<String> LISTED =
+            List.of(OVERLAYS, IDEFICS, SECTIONS, TABLES, WIDE_ADAPTERS, "Q1_0", "Q2_0", "NVFP4");
 
     private Abilities() {}
 }

@@ -2,8 +2,8 @@ package shoal.codec.gguf;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import shoal.codec.base.MalformedException;
 
 /**
@@ -17,6 +17,16 @@ public final class Overlay {
     public static final String LORA_B = ".lora_b";
 
     public static final String LORA_ALPHA = "adapter.lora.alpha";
+
+    /** Begins those keys of an adapter that take the place of the model's: its chat template, its end token and its sampling. */
+    public static final String OF_MODEL = "adapter.shoal.";
+
+    private static final Pattern REPLACED_KEY = Pattern.compile(Pattern.quote(OF_MODEL)
+            + "(tokenizer\\.(chat_template.*|\\w+\\.(eos_token_ids?|suppress_tokens))|general\\.sampling\\..*)");
+    private static final String EMBEDDING = "token_embd.weight";
+
+    /** Marks a merged header whose adapter changes more than the matrices of layers and the output, which Shoal 0.4 refuses. */
+    public static final String BEYOND_LAYERS = OF_MODEL + "beyond_layers";
 
     private static final int MAX_RANK = 4096;
 
@@ -60,18 +70,38 @@ public final class Overlay {
                             : "this file is neither a LoRA adapter nor Gemma 4's draft file");
         }
         var metadata = new LinkedHashMap<>(model.metadata());
+        if (overlay.metadata().containsKey(OF_MODEL + "tokenizer.chat_template")) {
+            metadata.keySet().removeIf(key -> key.startsWith("tokenizer.chat_template"));
+        }
         for (Map.Entry<String, MetadataValue> key : overlay.metadata().entrySet()) {
             if (key.getKey().startsWith(prefix)) {
                 metadata.put(key.getKey(), key.getValue());
+            } else if (REPLACED_KEY.matcher(key.getKey()).matches()) {
+                metadata.put(key.getKey().substring(OF_MODEL.length()), key.getValue());
             }
         }
         var tensors = new ArrayList<>(model.tensors());
         long end = Math.ceilDiv(model.dataEnd() - model.dataOffset(), model.alignment()) * model.alignment();
         for (TensorInfo each : overlay.tensors()) {
-            tensors.add(
-                    new TensorInfo(nameIn(model, overlay, each), each.dimensions(), each.type(), end + each.offset()));
+            if (!isAdapter(overlay) || !replaces(model, each)) {
+                tensors.add(new TensorInfo(
+                        nameIn(model, overlay, each), each.dimensions(), each.type(), end + each.offset()));
+            }
+            if (isAdapter(overlay)
+                    && (!each.name().matches("(blk|output)\\..*\\.lora_[ab]")
+                            || each.name().contains("ffn_gate_inp_shexp"))) {
+                metadata.put(BEYOND_LAYERS, new MetadataValue.Bool(true));
+            }
         }
         return new Gguf(model.version(), metadata, tensors, model.alignment(), model.dataOffset());
+    }
+
+    /** A trained bias or norm takes the place of the model's. */
+    private static boolean replaces(Gguf model, TensorInfo tensor) {
+        return tensor.dimensions().size() == 1
+                && model.tensor(tensor.name()) instanceof TensorInfo own
+                && own.dimensions().equals(tensor.dimensions())
+                && own.type() == tensor.type();
     }
 
     private static void requireAdapterOf(Gguf model, Gguf adapter) {
@@ -83,13 +113,16 @@ public final class Overlay {
             throw new MalformedException("the adapter has no tensors; export it again");
         }
         for (TensorInfo tensor : adapter.tensors()) {
+            if (replaces(model, tensor)) {
+                continue;
+            }
             String name = tensor.name().replaceFirst("\\.lora_[ab]$", "");
             if (name.equals(tensor.name())
                     || tensor.dimensions().size() > 2
-                    || !name.matches("blk\\..*|output\\.weight")) {
+                    || !name.matches("blk\\..*|(output|token_embd|per_layer_model_proj)\\.weight")) {
                 throw new MalformedException(
                         "the adapter changes " + name
-                                + ", and only the dense matrices of layers and the output can be adapted; merge it into its model");
+                                + ", and only the dense matrices, biases and norms that the model has can be adapted; merge it into its model");
             }
             requireFit(model, name, adapter.requiredTensor(name + LORA_A), adapter.requiredTensor(name + LORA_B));
         }
@@ -103,14 +136,22 @@ public final class Overlay {
     }
 
     private static void requireFit(Gguf model, String name, TensorInfo a, TensorInfo b) {
-        if (a.dimension(1) != b.dimension(0) || a.dimension(1) < 1 || a.dimension(1) > MAX_RANK) {
-            throw new MalformedException("the adapter's factors of " + name + " have the ranks " + a.dimension(1)
-                    + " and " + b.dimension(0) + ", allowed is one of 1.." + MAX_RANK + GgufReader.DAMAGED);
+        // The embedding's A has a row for each token.
+        boolean isTable = name.equals(EMBEDDING);
+        long rank = a.dimension(isTable ? 0 : 1);
+        long rows = (isTable ? a : b).dimension(1);
+        long columns = isTable ? b.dimension(1) : a.dimension(0);
+        if (rank != b.dimension(0) || rank < 1 || rank > MAX_RANK) {
+            throw new MalformedException("the adapter's factors of " + name + " have the ranks " + rank + " and "
+                    + b.dimension(0) + ", allowed is one of 1.." + MAX_RANK + GgufReader.DAMAGED);
         }
         boolean isTied = name.equals("output.weight") && SplitPlanner.hasTiedHead(model);
-        TensorInfo matrix = model.tensor(isTied ? "token_embd.weight" : name);
-        if (matrix == null || !matrix.dimensions().equals(List.of(a.dimension(0), b.dimension(1)))) {
-            throw forAnotherModel("its " + name + " is " + b.dimension(1) + " × " + a.dimension(0) + ", and this model"
+        TensorInfo matrix = model.tensor(isTied ? EMBEDDING : name);
+        if (matrix == null
+                || matrix.dimensions().size() > 2
+                || matrix.dimension(0) != columns
+                || matrix.dimension(1) != rows) {
+            throw forAnotherModel("its " + name + " is " + rows + " × " + columns + ", and this model"
                     + (matrix == null ? " has none" : "'s is " + matrix.dimension(1) + " × " + matrix.dimension(0)));
         }
     }

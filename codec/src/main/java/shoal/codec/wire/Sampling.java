@@ -5,7 +5,9 @@ import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -202,6 +204,16 @@ public record Sampling(
 
     public Sampling withMirostat(@Nullable Mirostat other) {
         return with(draft -> draft.mirostat = other);
+    }
+
+    /** Never takes these tokens, whatever bias they had. */
+    public Sampling banning(Set<Integer> tokens) {
+        return tokens.isEmpty()
+                ? this
+                : withLogitBias(Stream.concat(
+                                logitBias.stream().filter(bias -> !tokens.contains(bias.token())),
+                                tokens.stream().map(token -> new Bias(token, Float.NEGATIVE_INFINITY)))
+                        .toList());
     }
 
     public Sampling withLogitBias(List<Bias> biases) {

@@ -2,6 +2,7 @@ package shoal.bridge.convert;
 
 import java.io.IOException;
 import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.SequencedMap;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.wire.SamplingValues.Setting;
@@ -36,5 +37,13 @@ final class GenerationConfig {
             }
         }
         return keys;
+    }
+
+    /** The tokens that the publisher bans. */
+    static Map<String, MetadataValue> suppressed(CheckpointFolder folder) throws IOException {
+        int[] ids = folder.json(CheckpointFiles.GENERATION_CONFIG).get("suppress_tokens").elements().stream()
+                .mapToInt(id -> id.integer(0, Integer.MAX_VALUE))
+                .toArray();
+        return ids.length == 0 ? Map.of() : Map.of("tokenizer.ggml.suppress_tokens", MetadataValue.Array.ofInts(ids));
     }
 }

@@ -22,7 +22,10 @@ import shoal.codec.gguf.GgufWriter;
  */
 public final class ModelConverter {
     /** Raised whenever the same input gives other bytes. Caches of converted files use it in their keys. */
-    public static final int VERSION = 2;
+    public static final int VERSION = 3;
+
+    /** This version does not take the tokens that the publisher bans. */
+    private static final int SECOND_VERSION = 2;
 
     /** This version takes neither the recommended sampling nor the folder of named templates. Its files are still in use. */
     public static final int FIRST_VERSION = 1;
@@ -70,11 +73,19 @@ public final class ModelConverter {
                 .toList();
     }
 
-    /** Whether this version writes more than the first did. It reads generation_config.json. */
+    /** @deprecated use {@link #addsTo} */
+    @Deprecated
     public static boolean addsToFirstVersion(Path folder, Collection<String> names) throws IOException {
+        return addsTo(FIRST_VERSION, folder, names);
+    }
+
+    /** Whether this version writes more than an earlier one did. It reads generation_config.json. */
+    public static boolean addsTo(int version, Path folder, Collection<String> names) throws IOException {
         var files = new CheckpointFolder(folder, descriptionFiles(names));
-        return !files.namedTemplates().isEmpty()
-                || !GenerationConfig.sampling(files).isEmpty();
+        return !GenerationConfig.suppressed(files).isEmpty()
+                || version == FIRST_VERSION
+                        && (!files.namedTemplates().isEmpty()
+                                || !GenerationConfig.sampling(files).isEmpty());
     }
 
     /** What to tell the user of an adapter that lies beside the weights, which may have it merged in or not; null if there is none. */
@@ -196,6 +207,9 @@ public final class ModelConverter {
         var metadata = new LinkedHashMap<>(checkpoint.metadata());
         if (version > FIRST_VERSION) {
             metadata.putAll(GenerationConfig.sampling(files));
+        }
+        if (version > SECOND_VERSION) {
+            metadata.putAll(GenerationConfig.suppressed(files));
         }
         return new ModelWriter(
                 GgufWriter.write(metadata, tensors.shapes()).gguf(), type == null ? tensors.precision() : type, false);

@@ -5,6 +5,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.CheckpointTensors.Transform;
 import shoal.bridge.model.ModelConfig;
@@ -187,12 +188,16 @@ final class Qwen35Checkpoint implements Checkpoint {
      *
      * @param front runs before the first value head
      */
-    private CheckpointTensors.Order tiled(int run, int front, int runsPerHead) {
-        return new CheckpointTensors.Order(run, index -> {
+    static LongUnaryOperator tiled(int keyHeads, int valueHeads, int front, int runsPerHead) {
+        return index -> {
             long head = Math.max(0, index - front) / runsPerHead % valueHeads;
             long stored = head % keyHeads * (valueHeads / keyHeads) + head / keyHeads;
             return index + (stored - head) * runsPerHead;
-        });
+        };
+    }
+
+    private CheckpointTensors.Order tiled(int run, int front, int runsPerHead) {
+        return new CheckpointTensors.Order(run, tiled(keyHeads, valueHeads, front, runsPerHead));
     }
 
     private static void claimNorm(CheckpointTensors tensors, String to, String from, long size) {

@@ -5,15 +5,23 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.model.AbsentTensors;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.ModelKeys;
 import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
+import shoal.bridge.model.text.ChatTemplate;
+import shoal.bridge.model.text.Tokenizers;
+import shoal.bridge.model.text.jinja.TemplateException;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
@@ -37,6 +45,51 @@ public final class HeaderCheck {
     /** The same for the model with these overlays. */
     public static void require(ModelFile sparse, List<Path> overlays) throws IOException {
         build(OverlaidModel.of(sparse, overlays).over(new Unread(sparse)));
+    }
+
+    /**
+     * Checks all that a header can tell, before any weight is downloaded.
+     *
+     * @return what the user should know though the model runs
+     * @throws MalformedException if it cannot run
+     */
+    public static List<String> ofModel(Gguf header) {
+        header.requireModel();
+        var settings = new KernelSettings("scalar", 1);
+        try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
+            Architectures.open(
+                            new AbsentTensors(header),
+                            Architectures.config(header).allLayers(),
+                            StageSettings.of(kernels))
+                    .close();
+        }
+        Tokenizers.of(header);
+        return Stream.concat(
+                        unknownKeys(header).stream(),
+                        Architectures.pooling(header) == null ? whyNoChat(header).stream() : Stream.empty())
+                .toList();
+    }
+
+    /** A sentence that names them, if there are any. */
+    public static Optional<String> unknownKeys(Gguf header) {
+        return Optional.of(ModelKeys.unknown(header))
+                .filter(keys -> !keys.isEmpty())
+                .map(keys -> "Shoal does not apply the model's " + (keys.size() == 1 ? "key " : "keys ")
+                        + Bounds.abridge(String.join(", ", keys), 400)
+                        + ", so its answers may be wrong. A newer Shoal may know more");
+    }
+
+    private static Optional<String> whyNoChat(Gguf header) {
+        String remedy = ", so it completes texts but does not chat. A Modelfile's TEMPLATE gives it one";
+        if (ChatTemplate.sourceIn(header) == null) {
+            return Optional.of("the model has no chat template" + remedy);
+        }
+        try {
+            ChatTemplate.of(header);
+            return Optional.empty();
+        } catch (TemplateException | MalformedException unreadable) {
+            return Optional.of("the model's chat template cannot be read (" + unreadable.getMessage() + ")" + remedy);
+        }
     }
 
     private static void build(TensorSource unread) {

@@ -288,9 +288,10 @@ public final class LocalGenerator implements AutoCloseable {
                 throw new IllegalArgumentException("a context with pictures cannot be shifted");
             }
             this.listener = listener;
-            this.sampler = Sampler.of(request.sampling(), tokenizer)
+            Sampling sampling = request.sampling().banning(tokenizer.suppressed());
+            this.sampler = Sampler.of(sampling, tokenizer)
                     .on(stages.getLast().compiled().threads());
-            this.guessing = draftBlock == null ? sampler : DraftBlock.samplerLike(request.sampling());
+            this.guessing = draftBlock == null ? sampler : DraftBlock.samplerLike(sampling);
             this.history = new TokenHistory(request.prompt());
             this.drafts = new LocalDrafts(draftPolicy, clock, request, tokenizer, history);
             // Guesses change no token, so no answer waits for the draft block's weights.
@@ -522,7 +523,8 @@ public final class LocalGenerator implements AutoCloseable {
          * @param goesOn asked before each part of a long prompt
          * @return null if it does not go on; what was computed is kept
          */
-        @Nullable MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
+        @Nullable
+        MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
             try {
                 return runOnce(tokens, sure, count, rows, picks, goesOn);
             } catch (CacheLostException lost) {

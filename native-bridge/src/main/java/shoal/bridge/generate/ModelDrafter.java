@@ -55,7 +55,8 @@ public final class ModelDrafter implements Drafter {
     }
 
     private static Sampler samplerLike(Sampling sampling, Tokenizer large) {
-        return Sampler.of(sampling.withGrammar("").withMirostat(null).withLogprobs(0), large);
+        return Sampler.of(
+                sampling.withGrammar("").withMirostat(null).withLogprobs(0).banning(large.suppressed()), large);
     }
 
     /** Guesses for another generation from now on. What was computed of a common beginning stays. */
@@ -118,7 +119,8 @@ public final class ModelDrafter implements Drafter {
     }
 
     /** The next token with its probability; null at the text's end. @param grammar has read the history */
-    @Nullable Proposal next(TokenHistory history, int sure, @Nullable GrammarMatcher grammar) {
+    @Nullable
+    Proposal next(TokenHistory history, int sure, @Nullable GrammarMatcher grammar) {
         try {
             return damaged ? null : draw(history, sure, grammar);
         } catch (MalformedException | IllegalArgumentException noNumbers) {

@@ -114,7 +114,7 @@ class ModelConverterTest {
             digest.update(checkpoint.convert(FileType.Q4_K_M));
         }
         assertEquals(
-                "2 f60077d8bc1919505259b9783491bdd96a7cbead0a98441985a809d676288202",
+                "3 f60077d8bc1919505259b9783491bdd96a7cbead0a98441985a809d676288202",
                 ModelConverter.VERSION + " " + HexFormat.of().formatHex(digest.digest()),
                 "peers and caches rely on these bytes: raise ModelConverter.VERSION when they change");
     }

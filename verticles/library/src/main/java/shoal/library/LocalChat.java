@@ -148,7 +148,7 @@ final class LocalChat extends LocalBackend {
         ChatFormat known = format;
         if (known == null) {
             Gguf header = parts.file().header();
-            if (header.text("tokenizer.chat_template") == null) {
+            if (ChatTemplate.sourceIn(header) == null) {
                 throw new ShoalException(
                         Reason.INVALID_REQUEST,
                         name() + " has no chat template; continue a text with complete, or open an instruct model");

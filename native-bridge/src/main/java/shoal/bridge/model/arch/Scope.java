@@ -121,8 +121,25 @@ class Scope {
         }
         int rank = (int) weights.header().requiredTensor(down).dimension(1);
         Slot narrow = slot(head ? "head's adapter" : "adapter", rank);
-        Slot change = slot(head ? "head's adapted" : "adapted", out.width());
+
         add(new Op.MatMul(weights.matrix(down, rank, in.width()), null, in, narrow));
+        addWidened(name, allRows, firstRow, narrow, out);
+    }
+
+    /** The same for the embedding, whose A is a table. */
+    final void adaptEmbedding(Slot out) {
+        String table = "token_embd.weight" + Overlay.LORA_A;
+        if (weights.has(table)) {
+            Slot narrow =
+                    slot("adapter", (int) weights.header().requiredTensor(table).dimension(0));
+            add(new Op.Embed(weights.embeddings(table, config.vocabulary(), narrow.width()), narrow));
+            addWidened("token_embd", out.width(), 0, narrow, out);
+        }
+    }
+
+    private void addWidened(String name, int allRows, int firstRow, Slot narrow, Slot out) {
+        int rank = narrow.width();
+        Slot change = slot(head ? "head's adapted" : "adapted", out.width());
         scale(narrow, Overlay.loraScale(weights.header(), rank));
         String up = tensor(name + ".weight" + Overlay.LORA_B);
         add(new Op.MatMul(weights.matrixRows(up, allRows, rank, firstRow, out.width()), null, narrow, change));

@@ -138,6 +138,7 @@ final class StageBlocks extends Scope {
         }
         Slot embedded = x.width() == config.hidden() ? x : slot("embedded", config.hidden());
         add(new Op.Embed(tokenMatrix("token_embd"), embedded));
+        adaptEmbedding(embedded);
         if (factor != 1f) {
             scale(embedded, factor);
         }
@@ -186,6 +187,7 @@ final class StageBlocks extends Scope {
         Gguf header = weights.header();
         Slot sum = slot("delta", config.hidden());
         add(new Op.Embed(tokenMatrix("token_embd"), sum));
+        adaptEmbedding(sum);
         if (has("token_types")) {
             int types = header.intValue("tokenizer.ggml.token_type_count", 2);
             boolean pairs = types > 1 && pooling != null && pooling.ranks();

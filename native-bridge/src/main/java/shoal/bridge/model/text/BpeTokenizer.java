@@ -145,6 +145,11 @@ final class BpeTokenizer implements FragmentTokenizer {
     }
 
     @Override
+    public Set<Integer> suppressed() {
+        return vocabulary.suppressed();
+    }
+
+    @Override
     public int beginOfText() {
         return vocabulary.beginOfText();
     }

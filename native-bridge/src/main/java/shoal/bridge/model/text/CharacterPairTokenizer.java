@@ -96,6 +96,11 @@ final class CharacterPairTokenizer implements FragmentTokenizer {
     }
 
     @Override
+    public Set<Integer> suppressed() {
+        return vocabulary.suppressed();
+    }
+
+    @Override
     public int beginOfText() {
         return vocabulary.beginOfText();
     }

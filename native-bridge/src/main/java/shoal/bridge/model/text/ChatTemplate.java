@@ -26,6 +26,16 @@ public final class ChatTemplate {
     private static final String TOOL_USE_KEY = KEY + ".tool_use";
     private static final String EFFORT = "reasoning_effort";
 
+    /** By architecture. DeepSeek describes V3.2's chats only in a program, so its files come without a template. */
+    private static final Map<String, String> UNPUBLISHED = Map.of("deepseek32", """
+            {{- bos_token + messages | selectattr('role', 'eq', 'system') | map(attribute='content') | join('\\n\\n') -}}
+            {%- for message in messages -%}
+              {%- if message.role == 'user' -%}<｜User｜>{{ message.content -}}
+              {%- elif message.role == 'assistant' -%}<｜Assistant｜></think>{{ message.content }}<｜end▁of▁sentence｜>
+              {%- endif -%}
+            {%- endfor -%}
+            {%- if add_generation_prompt -%}<｜Assistant｜>{{ '<think>' if enable_thinking else '</think>' }}{%- endif -%}""");
+
     private final String source;
     private final Template template;
 
@@ -48,11 +58,18 @@ public final class ChatTemplate {
      */
     public static ChatTemplate of(Gguf header) {
         header.requireModel();
-        String source = header.text(KEY);
+        String source = sourceIn(header);
         if (source == null) {
             throw new MalformedException("the model has no chat template (tokenizer.chat_template)");
         }
         return new ChatTemplate(source, header.text(TOOL_USE_KEY), specialTokens(header));
+    }
+
+    /** Null if the model has none. */
+    public static @Nullable String sourceIn(Gguf header) {
+        return header.text(KEY) instanceof String own
+                ? own
+                : UNPUBLISHED.get(String.valueOf(header.text("general.architecture")));
     }
 
     /** Another template for a model, whose special tokens it knows. @throws TemplateException if it cannot be read */

@@ -174,6 +174,11 @@ final class SentencePieceTokenizer implements FragmentTokenizer {
     }
 
     @Override
+    public Set<Integer> suppressed() {
+        return vocabulary.suppressed();
+    }
+
+    @Override
     public int beginOfText() {
         return vocabulary.beginOfText();
     }

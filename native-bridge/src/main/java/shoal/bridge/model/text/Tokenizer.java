@@ -22,6 +22,11 @@ public interface Tokenizer {
     /** Ids that end a generation. */
     Set<Integer> endOfGeneration();
 
+    /** Ids that the publisher forbids to generate. */
+    default Set<Integer> suppressed() {
+        return Set.of();
+    }
+
     /** -1 if the model has none. */
     int beginOfText();
 }

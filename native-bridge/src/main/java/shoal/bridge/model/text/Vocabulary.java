@@ -6,8 +6,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
@@ -64,6 +66,9 @@ final class Vocabulary {
             "<reponame>",
             "<|file_sep|>");
 
+    /** They travel among a request's logit biases. */
+    private static final int MAX_SUPPRESSED = 512;
+
     /** Marks of the channels of a reply, which always show. */
     private static final Set<String> CHANNEL_TEXTS = Set.of("<|channel|>", "<|message|>", "<|start|>", "<|constrain|>");
 
@@ -90,6 +95,7 @@ final class Vocabulary {
     private final List<Integer> special = new ArrayList<>();
     private final boolean[] swallowsSpaceBehind;
     private final Set<Integer> endOfGeneration = new TreeSet<>();
+    private final Set<Integer> suppressed = new TreeSet<>();
     private final int beginOfText;
     private final int endOfText;
     private final int unknown;
@@ -118,6 +124,13 @@ final class Vocabulary {
         // A segmenter adds the prefix itself.
         addsSpacePrefix =
                 rules == null && header.booleanValue("tokenizer.ggml.add_space_prefix", defaults.addsSpacePrefix);
+        IntStream.of(Objects.requireNonNullElse(header.ints("tokenizer.ggml.suppress_tokens"), new int[0]))
+                .filter(id -> id >= 0 && id < texts.length)
+                .forEach(suppressed::add);
+        if (suppressed.size() > MAX_SUPPRESSED) {
+            throw new MalformedException("tokenizer.ggml.suppress_tokens bans " + suppressed.size()
+                    + " tokens, allowed are " + MAX_SUPPRESSED + "; use a model that writes text");
+        }
         int[] listedEnds = TokenizerRules.tokenIds(header, TokenizerRules.EOS_IDS);
         int[] ends =
                 listedEnds != null ? listedEnds : new int[] {endOfText, id(header, "eot", -1), id(header, "eom", -1)};
@@ -265,7 +278,8 @@ final class Vocabulary {
                         && (CHANNEL_TEXTS.contains(texts[id]) || endOfGeneration.contains(id));
     }
 
-    @Nullable Integer id(String text) {
+    @Nullable
+    Integer id(String text) {
         return ids.get(text);
     }
 
@@ -309,6 +323,10 @@ final class Vocabulary {
 
     Set<Integer> endOfGeneration() {
         return endOfGeneration;
+    }
+
+    Set<Integer> suppressed() {
+        return suppressed;
     }
 
     /** A stretch of text, or one token that was found in it. */

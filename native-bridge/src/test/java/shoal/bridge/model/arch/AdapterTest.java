@@ -141,7 +141,7 @@ class AdapterTest {
     @CsvSource(delimiter = '|', textBlock = """
             llama-tiny   | blk.0.attn_q       | qwen2-tiny   | it is for a llama, and this model is a qwen2
             llama-tiny   | blk.0.attn_q       | phi3-tiny    | and this model has none
-            llama-tiny   | token_embd         | llama-tiny   | only the dense matrices
+            llama-tiny   | output_norm        | llama-tiny   | only the dense matrices
             mixtral-tiny | blk.0.ffn_gate_inp | mixtral-tiny | blk.0.ffn_gate_inp.weight.lora_a has no place
             """)
     void whatCannotBeAppliedIsRefused(String trainedOn, String matrix, String given, String cause) throws IOException {

@@ -14,6 +14,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.MagnetLink;
@@ -186,7 +187,7 @@ final class DemoCommand implements Callable<Integer> {
     private Demo.Prompt prompt(@Nullable Path file) throws IOException {
         if (file != null) {
             try (LocalModel local = LocalModel.open(environment, file, KernelSettings.CPU, 1)) {
-                if (prompt == null && local.header().text("tokenizer.chat_template") != null) {
+                if (prompt == null && ChatTemplate.sourceIn(local.header()) != null) {
                     return new Demo.Prompt(question(local), "> " + QUESTION + "\n\n");
                 }
             }

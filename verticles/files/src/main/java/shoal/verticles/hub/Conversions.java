@@ -47,20 +47,31 @@ final class Conversions {
     /** @param type null for the publisher's precision */
     Path converted(SourceFolder folder, @Nullable FileType type) throws IOException {
         Path file = place(folder, type, ModelConverter.VERSION);
-        Path first = place(folder, type, ModelConverter.FIRST_VERSION);
+        int version = newestHere(folder, type);
+        Path earlier = place(folder, type, version);
         folder.tellOfAdapter(listener);
         Path found = Files.isRegularFile(file)
                 ? file
-                : Files.isRegularFile(first) ? renewed(folder, type, first, file) : made(folder, type, file, first);
+                : Files.isRegularFile(earlier)
+                        ? renewed(folder, type, version, file)
+                        : made(folder, type, file, earlier);
         noteSource(directoryOf(found), folder);
         return found;
     }
 
     /** Where the conversion lies, or would be written. */
     Path place(SourceFolder folder, @Nullable FileType type) throws IOException {
-        Path file = place(folder, type, ModelConverter.VERSION);
-        Path first = place(folder, type, ModelConverter.FIRST_VERSION);
-        return !Files.isRegularFile(file) && Files.isRegularFile(first) ? first : file;
+        return place(folder, type, newestHere(folder, type));
+    }
+
+    /** The converter's present version, if there is no conversion. */
+    private int newestHere(SourceFolder folder, @Nullable FileType type) throws IOException {
+        for (int version = ModelConverter.VERSION; version >= ModelConverter.FIRST_VERSION; version--) {
+            if (Files.isRegularFile(place(folder, type, version))) {
+                return version;
+            }
+        }
+        return ModelConverter.VERSION;
     }
 
     private Path place(SourceFolder folder, @Nullable FileType type, int version) throws IOException {
@@ -70,19 +81,21 @@ final class Conversions {
                 folder.source().modelName() + (type == null ? "" : "-" + type) + ".gguf");
     }
 
-    /** A file of the converter's first version stays in use unless a better one can be made without downloading weights. */
-    private Path renewed(SourceFolder folder, @Nullable FileType type, Path first, Path file) {
+    /** A file of an earlier version of the converter stays in use unless a better one can be made without downloading weights. */
+    private Path renewed(SourceFolder folder, @Nullable FileType type, int version, Path file) throws IOException {
+        Path earlier = place(folder, type, version);
         try {
-            if (!folder.hasWeightsHere() || !ModelConverter.addsToFirstVersion(folder.location(), folder.names())) {
-                return first;
+            if (!folder.hasWeightsHere() || !ModelConverter.addsTo(version, folder.location(), folder.names())) {
+                return earlier;
             }
-            made(folder, type, file, first);
-            listener.note("the earlier conversion may be deleted once no swarm uses it: " + first);
+            made(folder, type, file, earlier);
+            listener.note("the earlier conversion may be deleted once no swarm uses it: " + earlier);
             return file;
         } catch (IOException | MalformedException failure) {
-            listener.note("using an earlier conversion, which lacks the recommended sampling and named templates: "
-                    + failure.getMessage());
-            return first;
+            listener.note(
+                    "using an earlier conversion, which may lack the recommended sampling, banned tokens and named templates: "
+                            + failure.getMessage());
+            return earlier;
         }
     }
 
@@ -99,8 +112,8 @@ final class Conversions {
         return type == null ? ORIGINAL : type.name();
     }
 
-    /** @param first is left alone, because a swarm that starts again has a link to it */
-    private Path made(SourceFolder folder, @Nullable FileType type, Path file, Path first) throws IOException {
+    /** @param earlier is left alone, because a swarm that starts again has a link to it */
+    private Path made(SourceFolder folder, @Nullable FileType type, Path file, Path earlier) throws IOException {
         ModelSource source = folder.source();
         String kind = kind(type);
         Path directory = directoryOf(file);
@@ -114,7 +127,7 @@ final class Conversions {
                         Files.createDirectories(directory);
                         convert(folder, type, file);
                         if (source.isMutable()) { // The others are conversions of files that have changed since.
-                            deleteUnclaimed(home, kind + "-*", List.of(directory, directoryOf(first)));
+                            deleteUnclaimed(home, kind + "-*", List.of(directory, directoryOf(earlier)));
                         }
                     }
                 });

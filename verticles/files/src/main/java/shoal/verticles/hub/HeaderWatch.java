@@ -25,9 +25,16 @@ public final class HeaderWatch {
     private final String name;
     private final Path partial;
     private final Consumer<String> warnings;
+    private final Consumer<Gguf> check;
     private long nextLook;
 
     public HeaderWatch(String name, Path partial, Consumer<String> warnings) {
+        this(name, partial, warnings, HeaderWatch::requireRunnable);
+    }
+
+    /** @param check gets the header. Any failure but a {@link MalformedException} ends the download */
+    public HeaderWatch(String name, Path partial, Consumer<String> warnings, Consumer<Gguf> check) {
+        this.check = check;
         this.name = name;
         this.partial = partial;
         this.warnings = warnings;
@@ -45,7 +52,7 @@ public final class HeaderWatch {
             switch (GgufReader.readStart(
                     channel.map(FileChannel.MapMode.READ_ONLY, 0, length, arena), Long.MAX_VALUE)) {
                 case GgufReader.Start.Partial(long needed) -> nextLook = Math.max(needed, 2 * length);
-                case GgufReader.Start.Whole(Gguf header) -> requireRunnable(header);
+                case GgufReader.Start.Whole(Gguf header) -> check.accept(header);
             }
         } catch (MalformedException refusal) {
             // Only the cause is kept: the reader's remedy is for files on disk, and may be to download them again.

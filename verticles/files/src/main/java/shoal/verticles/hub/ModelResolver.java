@@ -205,8 +205,9 @@ public final class ModelResolver {
         }
         return locate(name, (source, path, tag) -> {
             SourceFolder folder = SourceFolder.at(source, path);
-            if (!GgufChoice.isGguf(path) && folder.paths().containsAll(AdapterConverter.FILES)) {
-                folder.fetch(AdapterConverter.FILES, new DiskSpace());
+            List<String> ofTrainer = GgufChoice.isGguf(path) ? List.of() : AdapterConverter.filesAmong(folder.paths());
+            if (!ofTrainer.isEmpty()) {
+                folder.fetch(ofTrainer, new DiskSpace());
                 return folder.location();
             }
             if (choose(source, path, tag) instanceof Choice.Published(SourceFolder where, String chosen)) {

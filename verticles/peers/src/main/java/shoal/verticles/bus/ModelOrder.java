@@ -1,5 +1,6 @@
 package shoal.verticles.bus;
 
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import shoal.codec.wire.ModelPreset;
@@ -27,8 +28,9 @@ public sealed interface ModelOrder {
      * What a copy gets in place of its original's overlays: a path or an address on the hub, or the empty text to keep one.
      *
      * @param isLocal as in {@link Pull}, like the token
+     * @param notes gets what the user should know of them, on any thread
      */
-    record OverlayNames(String adapter, String draft, boolean isLocal, String hubToken) {
-        public static final OverlayNames NONE = new OverlayNames("", "", false, "");
+    record OverlayNames(String adapter, String draft, boolean isLocal, String hubToken, Consumer<String> notes) {
+        public static final OverlayNames NONE = new OverlayNames("", "", false, "", _ -> {});
     }
 }

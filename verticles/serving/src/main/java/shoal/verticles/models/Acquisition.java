@@ -1,6 +1,7 @@
 package shoal.verticles.models;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -8,9 +9,8 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.model.ModelFile;
-import shoal.bridge.model.arch.Architectures;
-import shoal.bridge.model.text.Tokenizers;
 import shoal.bridge.vision.PictureInput;
 import shoal.bridge.vision.Projector;
 import shoal.bridge.vision.ProjectorNames;
@@ -28,6 +28,7 @@ import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.web.PermanentFailureException;
 
 /** The work of one {@link Pull}: it finds room for a model, gets its files, and describes them. It blocks. */
 final class Acquisition {
@@ -75,8 +76,15 @@ final class Acquisition {
 
     private ModelFiles fromWeb() throws IOException {
         Path path = host.disk().downloads().resolve(file);
-        new WebPull(pull, host.disk().downloads().resolve(ModelEntry.fileOf(name.shown(), 0) + ".part"), room(path))
-                .run(host.variables(), origins, path);
+        Path partial = host.disk().downloads().resolve(ModelEntry.fileOf(name.shown(), 0) + ".part");
+        var watch = new HeaderWatch(file, partial, pull::warn, header -> {
+            try {
+                requireRunnable(header);
+            } catch (MalformedException unusable) {
+                throw new UncheckedIOException(new PermanentFailureException(Host.reason(unusable)));
+            }
+        });
+        new WebPull(pull, partial, room(path), watch).run(host.variables(), origins, path);
         try {
             requireRunnable(ModelPreview.of(path).header());
         } catch (MalformedException noModel) {
@@ -141,11 +149,11 @@ final class Acquisition {
         return Math.max(0, host.disk().roomAt(place, ModelDisk.bytes(pull.written())) - promised.getAsLong());
     }
 
-    private static void requireRunnable(Gguf header) {
+    private void requireRunnable(Gguf header) {
         header.requireModel();
         HeaderWatch.requireRunnable(header);
-        Architectures.config(header);
-        Tokenizers.of(header);
+        HeaderCheck.requireWhole(header);
+        HeaderCheck.ofModel(header).forEach(pull::warn);
     }
 
     private ModelFiles whole(Path path, Frame.@Nullable FileEntry projector, List<ModelFiles.Origin> parts)
@@ -181,7 +189,7 @@ final class Acquisition {
                 input.require(projector.config());
                 return host.disk().serve(name.shown(), ProjectorNames.forModel(file), List.of(candidate));
             } catch (MalformedException | IllegalArgumentException unfit) {
-                pull.note("a projector is passed over: " + unfit.getMessage());
+                pull.warn("a projector is passed over: " + unfit.getMessage());
             }
         }
         return null;

@@ -95,7 +95,11 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
         var step = Progress.step(Pulls.BEGINNING);
         while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
             LockSupport.parkNanos(FOLLOW_NANOS);
-            if (own != null && !own.end().isDone() && !own.isCancelled()) {
+            boolean isRunning = own != null && !own.end().isDone() && !own.isCancelled();
+            if (own != null) {
+                own.tellWarnings(line -> tell(order, line));
+            }
+            if (own != null && isRunning) {
                 step = pulls.report(own)
                         .map(now -> new Progress(now.status(), now.completed(), now.total()))
                         .orElse(step);
@@ -180,6 +184,11 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
             ModelPreset preset = order.change().apply(original.preset());
             ModelFiles files =
                     new OverlayChange(host, name, Objects.requireNonNull(original.files()), order.overlays()).apply();
+            if (!order.overlays().adapter().isEmpty() && !preset.chatTemplate().isEmpty()) {
+                order.overlays()
+                        .notes()
+                        .accept("the copy has a TEMPLATE of its own, which comes before any of the adapter");
+            }
             book.put(ModelEntry.of(name, book.stampFor(name), original.source(), preset, files));
         } catch (IllegalArgumentException outOfBounds) {
             throw new CommandException(ErrorCode.MALFORMED, Host.reason(outOfBounds));

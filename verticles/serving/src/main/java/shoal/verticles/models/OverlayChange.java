@@ -68,7 +68,7 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
                     .overlay(typed);
             made.add(file);
             if (isAdapter && AdapterConverter.isMeant(given)) {
-                AdapterConverter.convert(given, model.header(), file);
+                AdapterConverter.convert(given, model.header(), file, names.notes());
             } else {
                 requireKind(given, isAdapter);
                 Files.copy(given, file);
@@ -85,7 +85,7 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
             if (isAdapter ? !Overlay.isAdapter(file.header()) : !Overlay.isDraftFile(file.header())) {
                 throw new MalformedException(
                         isAdapter
-                                ? "this is no LoRA adapter. Name an adapter's GGUF file, or the folder that PEFT has saved."
+                                ? "this is no LoRA adapter. Name an adapter's GGUF file, or the folder that PEFT or MLX has saved."
                                 : "this is no draft file of Gemma 4. A small model of the same family drafts once it is pulled.");
             }
         }

@@ -3,9 +3,13 @@ package shoal.verticles.models;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
@@ -25,6 +29,8 @@ final class Pull implements ResolveListener {
     private final Notes<Note> notes;
     private final Consumer<Pulls.Input> pulls;
     private final CompletableFuture<String> end = new CompletableFuture<>();
+    private final Set<String> warned = ConcurrentHashMap.newKeySet();
+    private final Queue<String> untold = new ConcurrentLinkedQueue<>();
     private volatile Note note;
     private volatile long unfinishedBytes;
     private volatile long busyNanos = System.nanoTime();
@@ -69,6 +75,19 @@ final class Pull implements ResolveListener {
         pulls.accept(new Pulls.Input.Stepped(number, status, completed, total));
         if (cancelled) {
             throw new CancellationException();
+        }
+    }
+
+    /** Steps are only sampled, and the client must not miss this line. */
+    void warn(String line) {
+        if (warned.add(line)) {
+            untold.add(line);
+        }
+    }
+
+    void tellWarnings(Consumer<String> client) {
+        while (untold.poll() instanceof String line) {
+            client.accept(line);
         }
     }
 

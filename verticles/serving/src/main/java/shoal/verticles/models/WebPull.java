@@ -1,6 +1,7 @@
 package shoal.verticles.models;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +16,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.hub.DiskSpace;
+import shoal.verticles.hub.HeaderWatch;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.PermanentFailureException;
@@ -24,7 +26,7 @@ import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 
 /** Downloads a model from another server than the hub. */
-record WebPull(Pull pull, Path partial, long roomBytes) implements ResumableDownload.Target {
+record WebPull(Pull pull, Path partial, long roomBytes, HeaderWatch header) implements ResumableDownload.Target {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** @param origins bound the address and its redirects, unless the machine's user asks. Only that user's requests carry logins */
@@ -91,6 +93,11 @@ record WebPull(Pull pull, Path partial, long roomBytes) implements ResumableDown
     @Override
     public void progress(long done, long size) throws IOException {
         requireRoom(done);
+        try {
+            header.arrived(Math.min(done, partial.toFile().length()));
+        } catch (UncheckedIOException unusable) {
+            throw unusable.getCause();
+        }
         pull.progress(new Progress(ModelName.withoutFolders(pull.note().name().shown()), done, size));
     }
 

@@ -8,6 +8,7 @@ import io.vertx.ext.web.handler.BodyHandler;
 import java.io.IOException;
 import java.util.Objects;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import shoal.codec.command.CommandException;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
@@ -79,14 +80,16 @@ public record ModelRoutes(
     }
 
     /** It blocks. */
-    private static ModelOrder.OverlayNames overlays(LocalSecret localSecret, RoutingContext request, ObjectNode body)
+    private static ModelOrder.OverlayNames overlays(
+            LocalSecret localSecret, RoutingContext request, ObjectNode body, Consumer<String> notes)
             throws IOException {
         boolean isLocal = isLocal(localSecret, request);
         return new ModelOrder.OverlayNames(
                 Modelfile.optional(body, "adapter").strip(),
                 Modelfile.optional(body, "draft").strip(),
                 isLocal,
-                hubToken(request, isLocal));
+                hubToken(request, isLocal),
+                notes);
     }
 
     /** As in Ollama, a model that the swarm lacks is pulled first. */
@@ -98,7 +101,7 @@ public record ModelRoutes(
                                 name(body, "model"),
                                 name(body, "from"),
                                 Modelfile.read(body, note -> lines.tell(Progress.step(note))),
-                                overlays(localSecret, request, body)))
+                                overlays(localSecret, request, body, note -> lines.tell(Progress.step(note)))))
                 .compose(copy -> order(copy)
                         .recover(failure -> failure instanceof ApiException refusal && refusal.status() == 404
                                 ? order(new ModelOrder.Pull(copy.original(), false, "", lines::tell))

@@ -27,7 +27,7 @@ public final class ChatPrompt {
         if (source != null) {
             return new ChatPrompt(ChatTemplate.of(header, source));
         }
-        if (header.text("tokenizer.chat_template") == null) {
+        if (ChatTemplate.sourceIn(header) == null) {
             throw new MalformedException("the model has no chat template, so it is probably not made for conversations;"
                     + " give one with --chat-template FILE, or go on with a plain text with 'shoal generate'");
         }

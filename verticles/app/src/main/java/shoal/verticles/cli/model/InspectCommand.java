@@ -18,6 +18,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.generate.ContextMemory;
+import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -153,7 +154,7 @@ public final class InspectCommand implements Callable<Integer> {
             attempt(memoryProblems, () -> found.put("memory", memory(header)));
         }
         attempt(problems, () -> found.put("tokenizer", tokenizer(header)));
-        found.put("chat_template", header.metadata().containsKey("tokenizer.chat_template"));
+        found.put("chat_template", ChatTemplate.sourceIn(header) != null);
         if (header.tensors().isEmpty()) {
             problems.add("the file has no tensors: it is a vocabulary file");
         } else if (header.metadata().containsKey(ShardKeys.LAYERS_FIRST)) {
@@ -176,6 +177,9 @@ public final class InspectCommand implements Callable<Integer> {
             } catch (TemplateException | MalformedException unreadable) { // The model runs all the same.
                 problems.add("the chat template can't be read, so chat needs another one: " + unreadable.getMessage());
             }
+        }
+        if (Objects.equals(found.get("runs_here"), true)) {
+            HeaderCheck.unknownKeys(header).ifPresent(problems::add);
         }
         found.put("problems", problems.stream().distinct().toList());
         var metadata = new LinkedHashMap<String, Object>();

@@ -316,6 +316,15 @@ public record Model(
         return own == 0 ? most : Math.min(own, most);
     }
 
+    /** The ban travels with the request, so that drafts, audits and older nodes all keep it. */
+    public Sampling withBans(Sampling sampling) {
+        try {
+            return sampling.banning(tokenizer.suppressed());
+        } catch (IllegalArgumentException | MalformedException tooMany) {
+            throw new CommandException("with the model's own, " + tooMany.getMessage());
+        }
+    }
+
     /** @throws CommandException if there is a grammar that cannot be read, or a logit bias for no token */
     public void check(Sampling sampling) {
         try {

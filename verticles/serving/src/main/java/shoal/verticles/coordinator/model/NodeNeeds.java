@@ -11,6 +11,7 @@ import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.gguf.Overlay;
 import shoal.codec.wire.Overlays;
 
 /**
@@ -60,6 +61,9 @@ public record NodeNeeds(
         if (!overlays.isEmpty()) {
             abilities.add(Abilities.OVERLAYS);
         }
+        if (header.metadata().containsKey(Overlay.BEYOND_LAYERS)) {
+            abilities.add(Abilities.WIDE_ADAPTERS);
+        }
         if (PictureRow.isIdefics(header)) {
             abilities.add(Abilities.IDEFICS);
         }
@@ -99,7 +103,11 @@ public record NodeNeeds(
         }
         for (String ability : abilities) {
             if (!node.architectures().contains(ability)) {
-                return ability.equals(Abilities.OVERLAYS) ? "adapters and draft files" : ability + " models";
+                return switch (ability) {
+                    case Abilities.OVERLAYS -> "adapters and draft files";
+                    case Abilities.WIDE_ADAPTERS -> "adapters that change embeddings, biases or norms";
+                    default -> ability + " models";
+                };
             }
         }
         return newerTypes && !lists ? "IQ1, IQ2 and IQ3 tensors" : "";

@@ -4,7 +4,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ChatFormat;
 import shoal.bridge.model.text.reply.Continuation;
@@ -42,7 +41,8 @@ record PreparedRequest(
             model.encode(job.prompt(), false, false);
             return inherited(model, begun);
         }
-        Sampling sampling = job.chosen().over(model.recommended()).applyTo(job.sampling());
+        Sampling sampling =
+                model.withBans(job.chosen().over(model.recommended()).applyTo(job.sampling()));
         Local.Resumed resumed = job.resumed();
         // Images are found by their places in the prompt, so one that has any is tokenized anew.
         Local.Prompt tokens = pictures != null
@@ -92,15 +92,15 @@ record PreparedRequest(
                     "ignore_eos cannot be kept under a grammar, a schema or a required call, which end; leave one of them out");
         }
         Set<Integer> ends = model.tokenizer().endOfGeneration();
-        List<Sampling.Bias> biases = Stream.concat(
-                        sampling.logitBias().stream().filter(bias -> !ends.contains(bias.token())),
-                        ends.stream().map(end -> new Sampling.Bias(end, Float.NEGATIVE_INFINITY)))
-                .toList();
-        if (biases.size() > Sampling.MAX_BIASES) {
+        if (sampling.logitBias().stream()
+                                .filter(bias -> !ends.contains(bias.token()))
+                                .count()
+                        + ends.size()
+                > Sampling.MAX_BIASES) {
             throw new CommandException("ignore_eos takes " + ends.size() + " of the " + Sampling.MAX_BIASES
                     + " entries of logit_bias; send fewer");
         }
-        return new PreparedRequest(prompt, sampling.withLogitBias(biases), from, tools, decoder);
+        return new PreparedRequest(prompt, sampling.banning(ends), from, tools, decoder);
     }
 
     /** The request that another coordinator has journalled. */

@@ -74,7 +74,7 @@ public record RawRequests(
                 : driver.contextLength(profile);
         return vertx.executeBlocking(() -> {
             model.check(progress, maxTokens);
-            return model.tokens(prompt, maxTokens, sampling, context);
+            return model.tokens(prompt, maxTokens, model.withBans(sampling), context);
         });
     }
 
@@ -129,7 +129,7 @@ public record RawRequests(
                                     Set.of(RequestFeature.DRAFTS),
                                     prompt,
                                     wish.maxTokens(),
-                                    wish.sampling()),
+                                    driver.serving().withBans(wish.sampling())),
                             GenerationTrace.Origin.PLAIN,
                             response);
                     return response.accepted().compose(_ -> whole.future());
@@ -203,7 +203,7 @@ public record RawRequests(
                                         features,
                                         prompt,
                                         response.limit(wish.maxTokens()),
-                                        wish.sampling(),
+                                        driver.serving().withBans(wish.sampling()),
                                         List.of(),
                                         had,
                                         null,
