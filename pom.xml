@@ -75,6 +75,7 @@
     <openai-java.version>4.111.0</openai-java.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>
     <pdfbox.version>3.0.8</pdfbox.version>
+    <juniversalchardet.version>2.5.2</juniversalchardet.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
     <qrcodegen.version>1.8.0</qrcodegen.version>
@@ -341,6 +342,11 @@
         <groupId>org.apache.pdfbox</groupId>
         <artifactId>pdfbox</artifactId>
         <version>${pdfbox.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.albfernandez</groupId>
+        <artifactId>juniversalchardet</artifactId>
+        <version>${juniversalchardet.version}</version>
       </dependency>
       <dependency>
         <groupId>io.nayuki</groupId>

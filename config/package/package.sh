@@ -11,6 +11,7 @@ classes=$home/native-bridge/target/classes
 # jdeps --print-module-deps --ignore-missing-deps --multi-release 25 shoal.jar names these.
 modules=java.base,java.compiler,java.desktop,java.naming,java.net.http,java.scripting,java.sql
 modules+=,jdk.httpserver,jdk.incubator.vector,jdk.jfr,jdk.management,jdk.net,jdk.unsupported
+modules+=,jdk.charsets # Attached text files come in the encodings of all regions.
 
 find_platform() { # sets os and arch
   case $(uname -s) in

@@ -668,13 +668,25 @@ class HouseTest {
         may("verticles.api.embeddings", "verticles.api.http", "verticles.api.routing", "verticles.bus");
         may("verticles.api.embeddings", "bridge.model", "codec.wire");
         may("verticles.api", "verticles.api.embeddings");
-        may("verticles.pdf");
+        may("verticles.document.layout");
+        List.of("bridge.convert", "bridge.generate").forEach(user -> may(user, "bridge.model.text.jinja"));
+        may("verticles.document", "verticles.document.layout", "verticles.config", "codec.base");
+        may("verticles.cli.model", "verticles.document");
+        may(
+                "bench.documents",
+                "bench.report",
+                "verticles.document.layout",
+                "verticles.document",
+                "verticles.cli.files",
+                "bridge.model",
+                "bridge.model.text",
+                "codec.gguf");
         List.of("verticles.api", "verticles.api.openai").forEach(user -> may(user, "codec.serving"));
         may("verticles.forecast", "codec.base", "codec.expert", "codec.gguf", "codec.pipeline", "verticles.hub");
         may("verticles.forecast", "bridge.generate", "bridge.model", "bridge.model.arch");
         List.of("verticles.api", "verticles.cli.machine", "verticles.cli.model", "verticles.cli.swarm")
                 .forEach(user -> may(user, "verticles.forecast"));
-        may("verticles.api.generation", "verticles.pdf", "verticles.driver");
+        may("verticles.api.generation", "verticles.document", "verticles.driver");
         may("verticles.api.http", "verticles.driver");
 
         may("verticles.trace", "verticles.config", "codec.base", "codec.wire");
@@ -814,6 +826,7 @@ class HouseTest {
                 "bench.gpu",
                 "bench.micro",
                 "bench.precision",
+                "bench.documents",
                 "bench.race",
                 "bench.report",
                 "bench.scale",
@@ -951,9 +964,13 @@ class HouseTest {
                 alone("OpenTelemetry", under("io.opentelemetry"), "verticles.trace"),
                 alone("Micrometer", under("io.micrometer"), "verticles.api"),
                 alone("picocli", under("picocli"), "verticles.cli", "bench"),
-                alone("image decoding", under("javax.imageio").or(under("java.awt")), "verticles.image"),
+                alone(
+                        "image decoding",
+                        under("javax.imageio")
+                                .or(under("java.awt").and(under("java.awt.geom").negate())),
+                        "verticles.image"),
                 alone("webrtc-java", under("dev.onvoid"), "verticles.torrent.webrtc"),
-                alone("PDFBox", under("org.apache.pdfbox").or(under("org.apache.fontbox")), "verticles.pdf"),
+                alone("PDFBox", under("org.apache.pdfbox").or(under("org.apache.fontbox")), "verticles.document"),
                 alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
                 alone("the QR encoder", under("io.nayuki"), "verticles.cli.common", "verticles.api.page"),
                 alone("JLine", under("org.jline"), "verticles.cli.common", "verticles.cli.model"),
@@ -1206,7 +1223,7 @@ class HouseTest {
         Pattern exempt = Pattern.compile(String.join(
                 "|",
                 "(bench|verticles\\.(environment|testbed))\\..*",
-                "verticles\\.(cli\\.(Main|Relaunch|WindowsChild)|pdf\\.PdfMain)",
+                "verticles\\.(cli\\.(Main|Relaunch|WindowsChild)|document\\.ReaderMain)",
                 "bridge\\.(library|gpu|kernel\\.(cuda|opencl))\\..*|bridge\\.kernel\\.device\\.KernelCache",
                 // These have the defaults for tests and benches that make no environment.
                 "verticles\\..*\\.(LocalSecret|QuicEndpoint\\$Settings|ConsoleLog\\$StandardError)"));

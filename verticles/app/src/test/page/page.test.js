@@ -172,7 +172,7 @@ test("text files go with a question, and other files are refused with the reason
     file("d.png", readFileSync("invitation.png"), "image/png"),
   ]);
   await page
-    .locator("#not-attached", { hasText: /c.zip: It is no text.*d.png: This model takes no pictures/ })
+    .locator("#not-attached", { hasText: /c.zip is .*d.png: This model takes no pictures/ })
     .waitFor();
   const request = page.waitForRequest("**/completions");
   await ask("Who?", { grammar: 'root ::= "She."' });

@@ -6,6 +6,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
+import shoal.bench.documents.DocumentsCommand;
 import shoal.bench.experts.ExpertsCommand;
 import shoal.bench.experts.SeedsCommand;
 import shoal.bench.gpu.GpuCommand;
@@ -45,6 +46,7 @@ import shoal.verticles.environment.Environment;
             MatMulCommand.class,
             NatCommand.class,
             PrecisionCommand.class,
+            DocumentsCommand.class,
             SwarmCommand.class,
             ClusterCommand.class,
             DhtCommand.class,

@@ -1,14 +1,14 @@
 // The files that go with the next message: picked, dropped or pasted.
 
-import { ask, insist, Refusal, reasonOf } from "./api.js";
+import { readDocument, showDocument } from "./documents.js";
 import { button, byId, element } from "./dom.js";
-import { bytes, decoded } from "./format.js";
+import { tooLong } from "./gauge.js";
+import { sees } from "./reply.js";
+
+/** @import { Reading } from "./documents.js" */
 
 /** @typedef {{name: string, text?: string, picture?: string}} Attachment a picture is a data: address */
 
-const MOST_TEXT_BYTES = 1e6;
-/** The machine's own limit. It would break off a much larger upload before the browser has read why. */
-const MOST_PDF_BYTES = 20 * 2 ** 20;
 /** A picture is sent again with every later question, so photographs are scaled down. */
 const LONGEST_SIDE = 1280;
 
@@ -21,15 +21,17 @@ export class Attachments {
   files = [];
   /** @type {Map<File, AbortController>} */
   #reading = new Map();
-  #sees;
+  /** @type {WeakMap<Attachment, Reading>} */
+  #readings = new WeakMap();
+  #model;
   #onChange;
 
   /**
-   * @param {() => boolean} sees whether the model takes pictures
+   * @param {() => import("./models.js").Model | undefined} model
    * @param {() => void} onChange
    */
-  constructor(sees, onChange) {
-    this.#sees = sees;
+  constructor(model, onChange) {
+    this.#model = model;
     this.#onChange = onChange;
     byId("attach", HTMLElement).addEventListener("click", () => picker.click());
     picker.addEventListener("change", (event) => {
@@ -65,12 +67,72 @@ export class Attachments {
     for (const { file, stop } of readings) this.#reading.set(file, stop);
     this.#set(this.files);
     for (const { file, stop } of readings) {
-      const made = await read(file, this.#sees(), stop.signal).catch(({ message }) => {
-        if (!stop.signal.aborted)
-          refusals.append(element("p", {}, message.startsWith(file.name) ? message : `${file.name}: ${message}`));
+      const made = await this.#read(file, stop.signal).catch(({ message, code }) => {
+        if (stop.signal.aborted) return;
+        const choose = () => this.#open({ file, chosen: "", text: "", pages: 0, warnings: [] });
+        refusals.append(
+          element(
+            "p",
+            {},
+            message.startsWith(file.name) ? message : `${file.name}: ${message}`,
+            " ",
+            code === "request_too_large" ? button("Choose pages", choose) : "",
+          ),
+        );
       });
       this.#set(this.#reading.delete(file) && made ? [...this.files, made] : this.files);
     }
+  }
+
+  /**
+   * @param {File} file
+   * @param {AbortSignal} signal
+   */
+  async #read(file, signal) {
+    const image = await createImageBitmap(file).catch(() => undefined);
+    // Only Safari decodes an iPhone's photos.
+    if (image || /^ftyp(hei|hev|mif1|avi)/.test(await file.slice(4, 12).text()))
+      return readPicture(file.name, image, sees(this.#model()));
+    return this.#attachmentOf(await readDocument(file, "", signal));
+  }
+
+  /** @param {Reading} reading */
+  #attachmentOf(reading) {
+    const made = { name: reading.file.name, text: reading.text };
+    this.#readings.set(made, reading);
+    return made;
+  }
+
+  /** @param {Reading} reading */
+  #open(reading) {
+    const warning = () => tooLong(this.files, this.#model()?.context_length ?? 0);
+    showDocument(
+      reading,
+      (next) => {
+        refusals.replaceChildren();
+        this.#set([
+          ...this.files.filter((each) => this.#readings.get(each)?.file !== next.file),
+          this.#attachmentOf(next),
+        ]);
+        return warning();
+      },
+      warning(),
+    );
+  }
+
+  /** @param {Attachment} file */
+  #chip(file) {
+    const reading = this.#readings.get(file);
+    if (!reading) return preview(file);
+    const chip = button(file.name, () => this.#open(reading), { class: "document" });
+    const offer = reading.chosen
+      ? `Pages ${reading.chosen}`
+      : `See the text${reading.pages > 1 ? ", or choose pages" : ""}`;
+    chip.append(
+      ...reading.warnings.map((text) => element("small", { class: "error" }, text)),
+      element("small", {}, offer),
+    );
+    return chip;
   }
 
   /** @param {Attachment[]} files */
@@ -81,11 +143,7 @@ export class Attachments {
       element("li", {}, ...shown, button("×", remove, { "aria-label": `Remove ${name}` }));
     list.replaceChildren(
       ...files.map((file) =>
-        entry(
-          file.name,
-          () => this.#set(files.filter((other) => other !== file)),
-          file.picture ? preview(file) : file.name,
-        ),
+        entry(file.name, () => this.#set(files.filter((other) => other !== file)), this.#chip(file)),
       ),
       ...[...this.#reading].map(([file, stop]) =>
         entry(
@@ -111,54 +169,13 @@ export const preview = ({ name, text = "", picture }) =>
     : element("details", {}, element("summary", {}, name), element("pre", { tabindex: "0" }, text));
 
 /**
- * @param {File} file
+ * @param {string} name
+ * @param {ImageBitmap | undefined} image
  * @param {boolean} sees
- * @param {AbortSignal} signal
- * @returns {Promise<Attachment>}
+ * @returns {Attachment}
  */
-async function read(file, sees, signal) {
-  if (/^image\/(?!svg)/.test(file.type)) return readPicture(file, sees);
-  const isPdf = /\.pdf$/i.test(file.name) || (await file.slice(0, 5).text()) === "%PDF-";
-  return isPdf ? readPdf(file, signal) : readText(file);
-}
-
-/**
- * @param {File} file is read by the machine, which keeps nothing of it
- * @param {AbortSignal} signal
- */
-async function readPdf(file, signal) {
-  if (file.size > MOST_PDF_BYTES)
-    throw new Error(`It has more than ${MOST_PDF_BYTES >> 20} MiB. Attach only the pages that you need.`);
-  const reader = new FileReader();
-  reader.readAsDataURL(new Blob([await file.arrayBuffer()]));
-  await new Promise((resolve) => reader.addEventListener("loadend", resolve));
-  const body = { name: file.name, data: String(reader.result).split(",")[1] ?? "" };
-  try {
-    const { text } = await insist(signal, async () => (await ask("v1/shoal/documents", signal, body)).json());
-    return { name: file.name, text };
-  } catch (failure) {
-    // A refusal begins with the file's name, whose case must stay.
-    throw failure instanceof Refusal && failure.message.startsWith(file.name) ? failure : new Error(reasonOf(failure));
-  }
-}
-
-/** @param {File} file */
-async function readText(file) {
-  if (file.size > MOST_TEXT_BYTES)
-    throw new Error(`It has more than ${bytes(MOST_TEXT_BYTES)}. Attach a part of its text.`);
-  const text = decoded(new Uint8Array(await file.arrayBuffer()));
-  if (text.includes("\0")) throw new Error("It is no text file. Save it as text or as a PDF first.");
-  return { name: file.name, text };
-}
-
-/**
- * @param {File} file
- * @param {boolean} sees
- * @returns {Promise<Attachment>}
- */
-async function readPicture(file, sees) {
+function readPicture(name, image, sees) {
   if (!sees) throw new Error("This model takes no pictures. Choose one with vision.");
-  const image = await createImageBitmap(file).catch(() => undefined);
   const pen = element("canvas").getContext("2d");
   if (!image || !pen) throw new Error("This browser cannot read it. Save it as PNG or JPEG.");
   const scale = Math.min(1, LONGEST_SIDE / Math.max(image.width, image.height));
@@ -168,5 +185,5 @@ async function readPicture(file, sees) {
   pen.fillRect(0, 0, width, height);
   pen.imageSmoothingQuality = "high";
   pen.drawImage(image, 0, 0, width, height);
-  return { name: file.name, picture: pen.canvas.toDataURL("image/jpeg", 0.85) };
+  return { name, picture: pen.canvas.toDataURL("image/jpeg", 0.85) };
 }

@@ -7,7 +7,7 @@ import { sentence, waited } from "./format.js";
 import { showGauge, tooLong } from "./gauge.js";
 import { isLost, others } from "./machine-choice.js";
 import { markdown } from "./markdown.js";
-import { awaited, sees, write } from "./reply.js";
+import { awaited, write } from "./reply.js";
 
 /**
  * @import { Conversation, Message } from "./conversations.js"
@@ -35,7 +35,7 @@ export class Chat {
   #settings;
   #onKept;
   #attachments = new Attachments(
-    () => sees(this.#settings()?.model),
+    () => this.#settings()?.model,
     () => this.#showComposer(),
   );
 
@@ -101,7 +101,7 @@ export class Chat {
     const model = this.#settings()?.model;
     send.textContent = this.#running ? "Stop" : "Send";
     send.disabled = !this.#running && (!model || this.#attachments.isReading);
-    const warning = tooLong(this.#draft(), model?.context_length ?? 0);
+    const warning = tooLong(this.#attachments.files, model?.context_length ?? 0);
     update(byId("too-long", HTMLElement), warning ? [element("p", {}, warning)] : []);
     list.classList.toggle("cannot-ask", !model || Boolean(this.#running));
     showGauge([...this.conversation.messages, this.#draft()], model?.context_length);

@@ -6,11 +6,11 @@ import { byId } from "./dom.js";
 const CHARACTERS_PER_TOKEN = 4;
 
 /**
- * @param {import("./conversations.js").Message} message
+ * @param {import("./attachments.js").Attachment[]} files
  * @param {number} context
- * @returns {string} a warning if its documents alone are unlikely to fit, else nothing
+ * @returns {string} a warning if these alone are unlikely to fit, else nothing
  */
-export function tooLong({ files = [] }, context) {
+export function tooLong(files, context) {
   const texts = files.filter(({ text }) => text);
   const tokens = Math.ceil(texts.reduce((sum, { text = "" }) => sum + text.length, 0) / CHARACTERS_PER_TOKEN);
   if (!context || tokens <= context) return "";
@@ -18,7 +18,7 @@ export function tooLong({ files = [] }, context) {
   return `${namesOf(texts)} too long for this model: ${counts}. ${SHORTEN}`;
 }
 
-export const SHORTEN = "Attach a part, or choose a model with a longer context.";
+export const SHORTEN = "Choose some of its pages, or a model that reads more.";
 
 /** @param {{name: string}[]} files */
 export const namesOf = (files) => `${files.map(({ name }) => name).join(" and ")} ${files.length > 1 ? "are" : "is"}`;

@@ -257,7 +257,7 @@ public final class ApiVerticle extends VerticleBase {
         new ExpertPredictorRoutes(models).mount(router);
         new ModelRoutes(environment.localSecret(), bus, bodies, rights, hasRoster).mount(router);
         router.get("/v1/shoal/catalogue").handler(new CatalogueRoute(vertx, bus)::answer);
-        router.post("/v1/shoal/documents").handler(generator.pdfs()::answer);
+        router.post("/v1/shoal/documents").handler(generator.documents()::answer);
 
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);

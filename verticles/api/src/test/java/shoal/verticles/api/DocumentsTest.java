@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.api.ScriptedCoordinator.json;
 
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -14,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
 import shoal.verticles.bus.Local;
-import shoal.verticles.pdf.MadePdf;
+import shoal.verticles.document.MadePdf;
 import tools.jackson.databind.json.JsonMapper;
 
 /** One server reads each file once, however many tests send it. */
@@ -63,12 +65,12 @@ final class DocumentsTest {
         assertEquals("T\nHigh tide???>>>", first(ask(route, part.formatted(PDF), "")));
         Outcome scan = ask(route, part.formatted(SCAN), "");
         assertEquals(part.contains("tool_result") ? 200 : 400, scan.status());
-        assertTrue(scan.body().contains("the PDF has no text that can be read"), scan::body);
+        assertTrue(scan.body().contains("the file has no text that can be read"), scan::body);
         assertTrue(first(ask(
                         route,
                         part.formatted(SCAN),
                         ",{'role':'assistant','content':'a'},{'role':'user','content':'q'}"))
-                .contains("(T) is left out: the PDF has no text"));
+                .contains("(T) is left out: the file has no text"));
     }
 
     @ParameterizedTest
@@ -83,6 +85,43 @@ final class DocumentsTest {
         Outcome outcome = ask(route, part, "");
         assertEquals(400, outcome.status());
         assertTrue(outcome.body().contains("Send the file itself, in base64."), outcome::body);
+    }
+
+    @Test
+    void aFileIsJudgedByItsContentAndAGuessIsTold() {
+        String part = "{'type':'file','file':{'filename':'a.pdf','file_data':'%s'}}";
+        Outcome text = ask(
+                "/v1/chat/completions",
+                part.formatted(
+                        Base64.getEncoder().encodeToString("Käse;4 €".getBytes(Charset.forName("windows-1252")))),
+                "");
+        assertEquals("a.pdf\nKäse;4 €", first(text));
+        assertTrue(
+                text.json().at("/warnings/0/message").asString().startsWith("a.pdf: It is not in UTF-8"), text::body);
+        assertTrue(ask("/v1/chat/completions", part.formatted("iVBORw0KGgo="), "")
+                .chat()
+                .messages()
+                .toString()
+                .contains("image_url"));
+    }
+
+    @Test
+    void pagesCanBeChosen() {
+        String body = "{'pages':'%s','data':'"
+                + Base64.getEncoder().encodeToString(("a".repeat(2999) + "\nb").getBytes(StandardCharsets.UTF_8))
+                + "'}";
+        assertEquals(
+                "[Only page 2 of 2.]\nb",
+                server.post("/v1/shoal/documents", json(body.formatted(" 2 – ")))
+                        .json()
+                        .path("text")
+                        .asString());
+        assertTrue(server.post("/v1/shoal/documents", json(body.formatted("3")))
+                .body()
+                .contains("It has 2 pages."));
+        assertTrue(server.post("/v1/shoal/documents", json(body.formatted("2-1")))
+                .body()
+                .contains("names no pages"));
     }
 
     @Test
@@ -112,9 +151,9 @@ final class DocumentsTest {
             assertEquals(
                     json("{'text':'High tide???>>>','pages':1}"), read(data).json());
         }
-        for (String data : List.of("", "%", "YSxi")) {
+        for (String data : List.of("%", "AAEC/w==")) {
             assertEquals(400, read(data).status());
-            assertTrue(read(data).body().contains("a.pdf is no PDF."));
+            assertTrue(read(data).body().contains("a.pdf is no"));
         }
         assertTrue(read(SCAN).json().at("/error/message").asString().startsWith("a.pdf has no text"));
         Outcome large = read("JVBERi0x" + "AAAA".repeat(7 << 20));

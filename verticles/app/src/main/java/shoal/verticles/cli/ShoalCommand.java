@@ -40,6 +40,7 @@ import shoal.verticles.cli.model.MakeModelCommand;
 import shoal.verticles.cli.model.PerplexityCommand;
 import shoal.verticles.cli.model.PrefixCommand;
 import shoal.verticles.cli.model.QuantizeCommand;
+import shoal.verticles.cli.model.ReadCommand;
 import shoal.verticles.cli.model.RunCommand;
 import shoal.verticles.cli.model.SplitCommand;
 import shoal.verticles.cli.model.TokenizeCommand;
@@ -136,6 +137,7 @@ final class ShoalCommand implements Runnable {
             new Group(
                     "Looking into a model",
                     List.of(
+                            entry("read", ReadCommand.class),
                             entry("tokenize", TokenizeCommand.class),
                             entry("apply-template", ApplyTemplateCommand.class),
                             entry("logits", LogitsCommand.class),

@@ -2,16 +2,21 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
@@ -27,7 +32,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.model.text.Tokenizers;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.GgufReader;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
 import shoal.verticles.TinyModels;
+import shoal.verticles.document.MadePdf;
 import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -119,6 +130,43 @@ class LoadingStoryTest {
         run.closeInput();
         assertEquals(0, run.awaitExit(), run::said);
         assertTrue(run.said().contains("is shown to the model"), run::said);
+    }
+
+    @Test
+    @Tag("loading")
+    void runSendsADocumentsTextAndTheSwarmKeepsAPublishersBan(@TempDir Path folder) throws Exception {
+        var desk = testbed.on("desk").up();
+        desk.awaitStart();
+        Path pdf = Files.write(folder.resolve("tide table.pdf"), MadePdf.saying("High tide"));
+        Run run = desk.start("run", Checkout.MODEL.toString(), "When is it? " + pdf, "--tokens=1");
+        run.closeInput();
+        assertEquals(0, run.awaitExit(), run::said);
+        assertTrue(run.said().contains("gets 9 characters of tide table.pdf"), run::said);
+
+        byte[] bytes = Files.readAllBytes(Checkout.MODEL);
+        Gguf header = GgufReader.read(MemorySegment.ofArray(bytes));
+        var keys = new LinkedHashMap<>(header.metadata());
+        int banned = Tokenizers.of(header).encode("Once upon a time", false, false)[3];
+        keys.put("tokenizer.ggml.suppress_tokens", MetadataValue.Array.ofInts(new int[] {banned}));
+        keys.put("llama.novelty", new MetadataValue.Bool(true));
+        Path strict = Files.write(
+                folder.resolve("strict.gguf"),
+                GgufWriter.write(keys, header.tensors()).header());
+        Files.write(
+                strict, Arrays.copyOfRange(bytes, (int) header.dataOffset(), bytes.length), StandardOpenOption.APPEND);
+        Run pull = desk.attempt("pull", strict.toString());
+        assertTrue(pull.said().contains("key llama.novelty"), pull::said);
+        String question = "{\"model\":\"%s\",\"prompt\":\"Once upon a\",\"max_tokens\":1,\"temperature\":0}";
+        assertEquals(
+                " time",
+                post(desk, "/v1/completions", question.formatted(Checkout.MODEL.getFileName()))
+                        .at("/choices/0/text")
+                        .asString());
+        assertNotEquals(
+                " time",
+                post(desk, "/v1/completions", question.formatted("strict.gguf"))
+                        .at("/choices/0/text")
+                        .asString());
     }
 
     @Test

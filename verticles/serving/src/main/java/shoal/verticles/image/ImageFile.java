@@ -37,7 +37,7 @@ public final class ImageFile {
         requireSize(width(), height());
     }
 
-    public static void requireBytes(long size) {
+    static void requireBytes(long size) {
         if (size > MAX_BYTES) {
             throw new MalformedException(
                     "it has more than " + (MAX_BYTES >> 20) + " MiB; scale it down, or save it as JPEG");

@@ -4,6 +4,7 @@ import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
 
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
@@ -37,7 +38,7 @@ public final class Contents {
                     path,
                     path + " has a part of type " + type
                             + (reason.isEmpty()
-                                    ? " that is not understood; send texts, and pictures and PDFs as data URLs"
+                                    ? " that is not understood; send texts, and pictures and documents as data URLs"
                                     : (label.isEmpty() ? "" : " (" + label + ")") + " that cannot be read: " + reason));
         }
     }
@@ -48,8 +49,25 @@ public final class Contents {
      * @param holder has them in this field
      */
     record File(ObjectNode block, ObjectNode holder, String field) {
-        String data() {
-            return holder.path(field).asString();
+        /** Of base64 in either alphabet, or of a data URL; null for anything else. */
+        byte @Nullable [] bytes() {
+            String file = holder.path(field).asString();
+            String base64 = file.startsWith("data:") ? file.substring(file.indexOf(',') + 1) : file;
+            try {
+                return Base64.getDecoder()
+                        .decode(base64.replaceAll("\\s+", "").replace('-', '+').replace('_', '/'));
+            } catch (IllegalArgumentException other) {
+                return null;
+            }
+        }
+
+        /** Empty if it has none. */
+        String name() {
+            return Bounds.abridge(label(block).replace("\n", ", "), MAX_LABEL);
+        }
+
+        void becomePicture(byte[] bytes) {
+            block.removeAll().setAll(ImageParts.of(Base64.getEncoder().encodeToString(bytes)));
         }
 
         void replaceBy(String text) {
@@ -137,12 +155,7 @@ public final class Contents {
         if (image != null) {
             return List.of(image);
         }
-        String label = LABELS.stream()
-                .map(block::at)
-                .filter(JsonNode::isString)
-                .map(JsonNode::asString)
-                .filter(text -> !text.isEmpty() && !text.startsWith("data:"))
-                .collect(Collectors.joining("\n"));
+        String label = label(block);
         var parts = new ArrayList<JsonNode>();
         body(block, path, parts);
         if (parts.isEmpty()) {
@@ -158,6 +171,15 @@ public final class Contents {
         return parts;
     }
 
+    private static String label(JsonNode block) {
+        return LABELS.stream()
+                .map(block::at)
+                .filter(JsonNode::isString)
+                .map(JsonNode::asString)
+                .filter(text -> !text.isEmpty() && !text.startsWith("data:"))
+                .collect(Collectors.joining("\n"));
+    }
+
     private static void body(JsonNode block, String path, List<JsonNode> parts) {
         for (String name : BODIES) {
             if (name.equals("file") && block.path(name).isObject()) {
@@ -171,9 +193,6 @@ public final class Contents {
         if (source.path("type").asString("").equals("text")) {
             add(source.path("data"), path, parts);
         }
-        filesOf(block, block)
-                .flatMap(file -> Stream.ofNullable(SentFile.text(file.data())))
-                .forEach(text -> parts.add(ImageParts.text(text)));
     }
 
     private static String reason(JsonNode block) {

@@ -39,7 +39,7 @@ public final class Generator {
 
     private final JsonBodies bodies;
     private final ModelRouter models;
-    private final Pdfs pdfs;
+    private final Documents documents;
 
     /** The answers that are being taken out of the journal, by id and scope. */
     private final Map<List<String>, Future<Boolean>> adoptions = new HashMap<>();
@@ -49,11 +49,11 @@ public final class Generator {
 
         this.bodies = bodies;
         this.models = models;
-        pdfs = new Pdfs(vertx, bodies, models.pictures());
+        documents = new Documents(vertx, bodies, models.pictures());
     }
 
-    public Pdfs pdfs() {
-        return pdfs;
+    public Documents documents() {
+        return documents;
     }
 
     /** @param translator runs on a worker */
@@ -91,10 +91,10 @@ public final class Generator {
         return run.start(models.pictures().user(request), receipt, RequestSpans.context(request));
     }
 
-    /** As {@link JsonBodies#checked}, and reads the PDFs. */
+    /** As {@link JsonBodies#checked}, and reads the files. */
     public Future<Warnings> check(RoutingContext request, ObjectNode body) {
         return bodies.checked(request, body)
-                .compose(warnings -> pdfs.readAll(request, body).map(warnings));
+                .compose(warnings -> documents.readAll(request, body, warnings).map(warnings));
     }
 
     /** @param reader runs on a worker */

@@ -38,7 +38,7 @@ public final class CpCommand extends ModelsCommand {
     @Option(
             names = "--adapter",
             paramLabel = "FILE",
-            description = "A LoRA adapter for the copy: a GGUF file, PEFT's folder, or hf.co/OWNER/REPO.")
+            description = "A LoRA adapter for the copy: a GGUF file, the folder of PEFT or MLX, or hf.co/OWNER/REPO.")
     private @Nullable String adapter;
 
     @Option(

@@ -318,7 +318,7 @@ public final class ChatCommand implements Callable<Integer> {
         }
 
         @Override
-        void addImage(Path file) throws IOException {
+        void addImage(Attachment file) throws IOException {
             interrupted.set(false);
             images.add(file, mostPositions.getAsInt(), interrupted::get);
         }

@@ -2,7 +2,6 @@ package shoal.verticles.cli.model;
 
 import java.io.File;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -33,7 +32,8 @@ import shoal.verticles.image.ImageFile;
 /** The images of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
 final class ChatImages {
     interface Finder {
-        @Nullable Path projector() throws IOException;
+        @Nullable
+        Path projector() throws IOException;
     }
 
     private final Finder finder;
@@ -61,7 +61,8 @@ final class ChatImages {
     }
 
     /** Looks for the projector, once. */
-    @Nullable Path projector() throws IOException {
+    @Nullable
+    Path projector() throws IOException {
         if (!looked) {
             looked = true;
             projectorFile = finder.projector();
@@ -78,16 +79,16 @@ final class ChatImages {
     }
 
     /** Encodes an image for the next message. @param room the context length */
-    void add(Path path, int room, BooleanSupplier cancelled) throws IOException {
+    void add(Attachment attached, int room, BooleanSupplier cancelled) throws IOException {
         Path found = projector();
         if (found == null) {
             throw new MalformedException(input.whyBlind("put that file beside the model, or name it with --mmproj"));
         }
-        String name = ErrorLine.printable(String.valueOf(path.getFileName()));
+        String name = attached.name;
         try (ModelFile weights = ModelFile.open(found);
                 var projector = new Projector(weights, threads)) {
-            ImageFile.requireBytes(Files.size(path));
-            var file = new ImageFile(Files.readAllBytes(path));
+
+            var file = new ImageFile(attached.bytes);
             Picture image = file.seenBy(projector.config(), maxTokens);
             if (image.grid().tokens() >= room) {
                 throw new MalformedException("it takes " + image.grid().tokens() + " tokens, but the context length is "
@@ -101,7 +102,7 @@ final class ChatImages {
             images.add(image);
             names.add(name);
         } catch (MalformedException refused) {
-            throw LocalModel.inFile(path, refused);
+            throw attached.named(refused);
         }
     }
 
@@ -136,7 +137,8 @@ final class ChatImages {
     }
 
     /** Null for a prompt without images. */
-    @Nullable PictureFeed feed(PicturePrompt prompt) {
+    @Nullable
+    PictureFeed feed(PicturePrompt prompt) {
         return prompt.spans().isEmpty()
                 ? null
                 : new PictureFeed(prompt, image -> Objects.requireNonNull(vectors.get(image)));

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CancellationException;
@@ -12,6 +13,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.ShowCommand;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.config.Suggestion;
+import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -28,6 +30,7 @@ final class ChatLoop {
             "/load",
             "/save",
             "/image",
+            "/file",
             "/clear",
             "/reset",
             "/undo",
@@ -47,6 +50,7 @@ final class ChatLoop {
             /history      show the conversation
             /system TEXT  set the system prompt, and forget the conversation
             /image FILE   show a picture with the next message; or put its path in one
+            /file FILE    the same for a document; /file FILE 1-3,7 takes only these pages
             /save NAME    keep this chat and its settings as a model of the swarm
             /load NAME    begin anew with a saved chat or another model; /list has them
             /bye          end, as Ctrl-D does
@@ -156,10 +160,7 @@ final class ChatLoop {
                         environment, String.join("\n", conversation.swarm().names()));
             case "/load" -> load(name(entry));
             case "/save" -> save(name(entry));
-            case "/image" ->
-                conversation.addImage(ChatImages.find(environment, text)
-                        .orElseThrow(() -> new IOException((text.isEmpty() ? "no file is named" : text + " is no file")
-                                + "; write /image FILE, and your question in the next line")));
+            case "/image", "/file" -> attach(entry);
             case "/reset", "/clear" -> {
                 conversation.reset();
                 confirm("The conversation is forgotten.");
@@ -181,6 +182,17 @@ final class ChatLoop {
                                         ? near
                                         : " To send it as a message, put it between \"\"\" and \"\"\"."));
         }
+    }
+
+    private void attach(ChatEntry entry) throws IOException, InterruptedException {
+        String text = entry.text();
+        String path = ChatImages.find(environment, text).isPresent()
+                ? text
+                : text.replaceFirst("\\s\\d[-–\\d,\\s]*$", "").strip();
+        Path file = ChatImages.find(environment, path)
+                .orElseThrow(() -> new IOException((text.isEmpty() ? "no file is named" : text + " is no file")
+                        + "; write " + entry.command() + " FILE, and your question in the next line"));
+        conversation.add(Attachment.of(file), new Pages(text.substring(path.length())));
     }
 
     private void confirm(String done) {

@@ -4,12 +4,15 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.document.FileKind;
+import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
@@ -24,6 +27,10 @@ abstract class Conversation {
     /** How often another answer was asked for, which a given seed is raised by. */
     int variation;
 
+    /** Of each document that a message names. */
+    Pages pages = Pages.ALL;
+
+    private final List<String> waitingDocuments = new ArrayList<>();
     private boolean failed;
     private boolean toldForgetting;
 
@@ -57,7 +64,7 @@ abstract class Conversation {
     abstract boolean sees() throws IOException, InterruptedException;
 
     /** Takes an image for the next question. */
-    abstract void addImage(Path file) throws IOException;
+    abstract void addImage(Attachment file) throws IOException;
 
     /** The content of a question, with the images that waited for it. */
     abstract Object withImages(String question);
@@ -87,7 +94,7 @@ abstract class Conversation {
     }
 
     void reset() {
-        dropWaitingImages();
+        dropWaiting();
         messages.clear();
         toldForgetting = false;
         setSystem(settings.system);
@@ -111,7 +118,7 @@ abstract class Conversation {
     }
 
     final void undo() {
-        if (dropWaitingImages()) {
+        if (dropWaiting()) {
             return;
         }
         for (String role : List.of("assistant", "user")) {
@@ -139,43 +146,81 @@ abstract class Conversation {
         messages.forEach(message -> environment.note(message.get("role") + ": " + shown(message.get("content"))));
     }
 
-    /** @param typed the part of the question in which a picture's path means that picture */
+    /** @param typed the part of the question in which a file's path means that file */
     final void ask(String question, String typed) throws IOException, InterruptedException {
         failed = true;
-        String asked = addNamedImages(typed) == 1 ? NamedPictures.withoutLoosePath(environment, question) : question;
+        String asked = addNamed(typed) == 1 ? NamedFiles.withoutLoosePath(environment, question) : question;
         if (!messages.isEmpty() && messages.getLast() == stoppedEmpty) {
             messages.subList(messages.size() - 2, messages.size()).clear();
         }
+        asked = String.join("", waitingDocuments) + asked;
+        boolean hasDocuments = !waitingDocuments.isEmpty();
+        waitingDocuments.clear();
         Map<String, Object> message = ChatPrompt.message("user", asked);
         message.put("content", withImages(asked));
         messages.add(message);
         answer();
+        if (failed && hasDocuments) {
+            tell(environment, "(to send a part of a document: /file FILE 1-3 in a chat, or shoal run --pages 1-3)");
+        }
     }
 
     /** Returns how many it has added. */
-    private int addNamedImages(String text) throws IOException, InterruptedException {
-        List<Path> named = NamedPictures.in(environment, text);
-        if (named.isEmpty()) {
-            if (NamedPictures.meantIn(text).orElse(null) instanceof String missing && sees()) {
-                tell(environment, "(" + missing + " is no file, so the model gets no picture)");
-            }
-        } else if (!sees()) {
+    private int addNamed(String text) throws IOException, InterruptedException {
+        List<Path> named = NamedFiles.in(environment, text);
+        if (named.isEmpty()
+                && NamedFiles.meantIn(text).orElse(null) instanceof String missing
+                && (!NamedFiles.isOfPicture(missing) || sees())) {
             tell(
                     environment,
-                    "(this model sees no pictures, so it gets only the name of "
-                            + named.getFirst().getFileName() + ")");
-        } else {
-            try {
-                for (Path file : named) {
-                    addImage(file);
-                }
-            } catch (IOException | RuntimeException failure) {
-                dropWaitingImages(); // The message is typed again, with all its paths.
-                throw failure;
-            }
-            return named.size();
+                    "(" + missing + " is no file, so the model gets no "
+                            + (NamedFiles.isOfPicture(missing) ? "picture)" : "document)"));
         }
-        return 0;
+        int added = 0;
+        try {
+            for (Path path : named) {
+                Attachment file = Attachment.of(path);
+                if (isPicture(file) && !sees()) {
+                    tell(environment, "(this model sees no pictures, so it gets only the name of " + file.name + ")");
+                } else {
+                    add(file, pages);
+                    added++;
+                }
+            }
+        } catch (IOException | RuntimeException failure) {
+            dropWaiting(); // The message is typed again, with all its paths.
+            throw failure;
+        }
+        return added;
+    }
+
+    /** A web page that was saved under a picture's name is refused as a picture. */
+    private static boolean isPicture(Attachment file) {
+        return file.kind() == FileKind.PICTURE || file.kind() == FileKind.OTHER && NamedFiles.isOfPicture(file.name);
+    }
+
+    /** Takes a file for the next question. */
+    final void add(Attachment file, Pages chosen) throws IOException, InterruptedException {
+        if (isPicture(file)) {
+            addImage(file);
+            return;
+        }
+        String text = file.text(environment, chosen);
+        waitingDocuments.add(file.name + "\n" + text + "\n\n");
+        tell(
+                environment,
+                String.format(
+                        Locale.ROOT,
+                        "(the model gets %,d characters of %s; shoal read shows them)",
+                        text.length(),
+                        file.name));
+    }
+
+    /** Returns whether any file waited for a question. */
+    private boolean dropWaiting() {
+        boolean any = dropWaitingImages() || !waitingDocuments.isEmpty();
+        waitingDocuments.clear();
+        return any;
     }
 
     private void answer() {

@@ -1,8 +1,8 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
-import java.nio.charset.CharacterCodingException;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -18,7 +18,8 @@ import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.cli.machine.SwarmStoreOption;
-import shoal.verticles.config.TextFile;
+import shoal.verticles.document.FileKind;
+import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -29,7 +30,6 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Talk with one of the swarm's models, which is pulled and loaded as needed. /bye ends.",
         mixinStandardHelpOptions = true)
 public final class RunCommand implements Callable<Integer> {
-    private static final int MAX_PIPED_BYTES = 16 << 20;
 
     @Parameters(index = "0", paramLabel = "MODEL", description = "A name from shoal list, or what shoal pull takes.")
     private String model = "";
@@ -38,11 +38,14 @@ public final class RunCommand implements Callable<Integer> {
             index = "1..*",
             paramLabel = "PROMPT",
             description =
-                    "Answer this and end. What a pipe brings comes before it. A picture's path in it shows that picture.")
+                    "Answer this and end. What a pipe brings comes before it. The path of a picture or a document in it sends that file.")
     private List<String> words = List.of();
 
     @Option(names = "--tokens", paramLabel = "N", description = "How many tokens a reply has at most.")
     private @Nullable Integer tokens;
+
+    @Option(names = "--pages", paramLabel = "PAGES", description = "Only these pages of a document, such as 1-3,7.")
+    private String pages = "";
 
     @Mixin
     private final ChatSettings settings;
@@ -65,7 +68,10 @@ public final class RunCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         settings.readOptions();
         boolean isPiped = !Terminal.isInputTyped(environment);
-        String piped = isPiped ? piped() : "";
+        var chosen = new Pages(pages);
+        var input = new Attachment("standard input", isPiped ? environment.in() : InputStream.nullInputStream());
+        boolean isPicture = input.kind() == FileKind.PICTURE;
+        String piped = isPicture || input.bytes.length == 0 ? "" : input.text(environment, chosen);
         String typed = String.join(" ", words);
         String prompt = Stream.of(piped, typed).filter(part -> !part.isBlank()).collect(Collectors.joining("\n\n"));
         SwarmModels swarm = SwarmModels.starting(environment, store);
@@ -79,10 +85,14 @@ public final class RunCommand implements Callable<Integer> {
         if (conversation.can("embedding")) {
             return embed(swarm, fields, prompt);
         }
-        if (!prompt.isEmpty()) {
+        conversation.pages = chosen;
+        if (!prompt.isEmpty() || isPicture) {
             conversation.reset();
+            if (isPicture) {
+                conversation.addImage(input);
+            }
             // A piped document may name any file, and the user has not chosen to show these.
-            conversation.ask(prompt, piped.contains("\n") ? typed : prompt);
+            conversation.ask(prompt, piped.contains("\n") || input.kind().isPacked() ? typed : prompt);
             return conversation.hasFailed() ? ExitCodes.FAILURE : CommandLine.ExitCode.OK;
         }
         try (var _ = new LoadNotice(environment, swarm.page(), name)) {
@@ -104,21 +114,5 @@ public final class RunCommand implements Callable<Integer> {
         JsonNode vector = swarm.call("/api/embed", fields.put("input", text)).at("/embeddings/0");
         out.println(settings.json ? fields.objectNode().set("embedding", vector) : vector);
         return CommandLine.ExitCode.OK;
-    }
-
-    private String piped() throws IOException {
-        byte[] bytes = environment.in().readNBytes(MAX_PIPED_BYTES + 1);
-        if (bytes.length > MAX_PIPED_BYTES) {
-            throw new IOException("standard input has more than " + (MAX_PIPED_BYTES >> 20)
-                    + " MiB, which no model's context holds. Send a part of it.");
-        }
-        try {
-            return TextFile.decode(bytes)
-                    .lines()
-                    .collect(Collectors.joining("\n"))
-                    .stripTrailing();
-        } catch (CharacterCodingException otherText) {
-            throw new IOException("standard input is no text in UTF-8 or UTF-16. Save it as UTF-8.", otherText);
-        }
     }
 }

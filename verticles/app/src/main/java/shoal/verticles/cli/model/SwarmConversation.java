@@ -1,8 +1,6 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.LinkedHashMap;
@@ -76,23 +74,20 @@ final class SwarmConversation extends Conversation {
     }
 
     @Override
-    void addImage(Path path) throws IOException {
-        byte[] bytes;
+    void addImage(Attachment file) {
         ImageFile image;
         try {
-            ImageFile.requireBytes(Files.size(path));
-            bytes = Files.readAllBytes(path);
-            image = new ImageFile(bytes);
+            image = new ImageFile(file.bytes);
         } catch (MalformedException refused) {
-            throw LocalModel.inFile(path, refused);
+            throw file.named(refused);
         }
         waitingImages.add(Map.of(
                 "type",
                 "image_url",
                 "image_url",
-                Map.of("url", "data:image/*;base64," + Base64.getEncoder().encodeToString(bytes))));
-        environment.note("(" + ErrorLine.printable(String.valueOf(path.getFileName())) + ", " + image.width() + " × "
-                + image.height() + " pixels, is shown to the model)");
+                Map.of("url", "data:image/*;base64," + Base64.getEncoder().encodeToString(file.bytes))));
+        environment.note(
+                "(" + file.name + ", " + image.width() + " × " + image.height() + " pixels, is shown to the model)");
     }
 
     @Override

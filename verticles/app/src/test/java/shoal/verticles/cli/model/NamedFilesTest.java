@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.environment.Environment;
 
-class NamedPicturesTest {
+class NamedFilesTest {
     @ParameterizedTest
     @CsvSource(delimiter = '~', quoteCharacter = '^', textBlock = """
             D/a.png What is this? ~ What is this?
@@ -27,7 +27,7 @@ class NamedPicturesTest {
         String prefix = folder.toString().replace('\\', '/') + "/";
         assertEquals(
                 asked.replace("D/", prefix),
-                NamedPictures.withoutLoosePath(Environment.ofProcess(), message.replace("D/", prefix)));
+                NamedFiles.withoutLoosePath(Environment.ofProcess(), message.replace("D/", prefix)));
     }
 
     @ParameterizedTest
@@ -43,7 +43,7 @@ class NamedPicturesTest {
         Files.createFile(folder.resolve("my b.JPG"));
         assertEquals(
                 names,
-                NamedPictures.in(
+                NamedFiles.in(
                                 Environment.ofProcess(),
                                 message.replace("D/", folder.toString().replace('\\', '/') + "/"))
                         .stream()

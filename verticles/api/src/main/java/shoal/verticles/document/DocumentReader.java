@@ -1,4 +1,4 @@
-package shoal.verticles.pdf;
+package shoal.verticles.document;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,13 +10,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Has {@link PdfMain} read a file. A few kilobytes can unpack to gigabytes or draw for hours, and only a process can be held to a heap and
+ * The one reader of attached files, for the APIs, the page and the terminal.
+ *
+ * <p>PDFs and Word documents go to {@link ReaderMain}. A few kilobytes can unpack to gigabytes or draw for hours, and only a process can be held to a heap and
  * be stopped at any moment.
  */
-public final class PdfReader {
+public final class DocumentReader {
     /** Its base64 fits into a request. */
     public static final int MAX_BYTES = 20 << 20;
 
@@ -25,24 +26,26 @@ public final class PdfReader {
     static final int MAX_SECONDS = 30;
     static final int HEAP_MIB = 256;
 
-    /** @param text empty if there is a fault */
-    public record Reading(String text, int pages, @Nullable PdfFault fault) {
-        static Reading of(PdfFault fault) {
-            return new Reading("", 0, fault);
-        }
-    }
+    /** How a JVM ends whose heap is full. */
+    private static final int OUT_OF_MEMORY = 3;
 
-    private PdfReader() {}
+    private DocumentReader() {}
 
     /** Blocks. @throws IOException if no process runs */
-    public static Reading read(byte[] file) throws IOException, InterruptedException {
-        return read(file, Duration.ofSeconds(MAX_SECONDS), HEAP_MIB);
+    public static Document read(byte[] file, Pages chosen) throws IOException, InterruptedException {
+        if (file.length > MAX_BYTES) {
+            return Document.of(DocumentFault.SIZE);
+        }
+        return switch (FileKind.of(file)) {
+            case PDF, ZIP -> inProcess(file, chosen, Duration.ofSeconds(MAX_SECONDS), HEAP_MIB);
+            case OFFICE -> Document.of(DocumentFault.OFFICE);
+            case PICTURE -> Document.of(DocumentFault.PICTURE);
+            case OTHER -> PlainText.of(file, chosen);
+        };
     }
 
-    static Reading read(byte[] file, Duration limit, int heapMib) throws IOException, InterruptedException {
-        if (file.length > MAX_BYTES) {
-            return Reading.of(PdfFault.SIZE);
-        }
+    static Document inProcess(byte[] file, Pages chosen, Duration limit, int heapMib)
+            throws IOException, InterruptedException {
         var builder = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-Xmx" + heapMib + "m",
@@ -59,7 +62,8 @@ public final class PdfReader {
                         "-Dorg.apache.commons.logging.Log=org.apache.commons.logging.impl.NoOpLog",
                         "-cp",
                         System.getProperty("java.class.path"),
-                        PdfReader.class.getPackageName() + ".PdfMain")
+                        ReaderMain.class.getName(),
+                        chosen.typed())
                 .redirectError(Redirect.DISCARD);
         // They may start agents, or set another heap.
         builder.environment().keySet().removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"));
@@ -70,16 +74,13 @@ public final class PdfReader {
             String output = exchange(child, file);
             int code = child.waitFor();
             if (code == 0 && !output.isEmpty()) {
-                String[] parts = output.split("\n", 2);
-                return new Reading(parts[1], Integer.parseInt(parts[0]), null);
+                return ReaderMain.parse(output);
             }
-            for (PdfFault fault : PdfFault.values()) {
-                if (fault.exitCode == code) {
-                    return Reading.of(fault);
-                }
+            if (code == OUT_OF_MEMORY) {
+                return Document.of(DocumentFault.MEMORY);
             }
-            if (late.isDone()) {
-                return Reading.of(PdfFault.TIME);
+            if (code == ReaderMain.OUT_OF_TIME || late.isDone()) {
+                return Document.of(DocumentFault.TIME);
             }
             throw new IOException("its process ended with the code " + code);
         } finally {

@@ -1,4 +1,4 @@
-package shoal.verticles.pdf;
+package shoal.verticles.document;
 
 import java.io.IOException;
 import org.apache.fontbox.FontBoxFont;

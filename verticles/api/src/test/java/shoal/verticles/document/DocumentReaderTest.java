@@ -1,8 +1,8 @@
-package shoal.verticles.pdf;
+package shoal.verticles.document;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static shoal.verticles.pdf.MadePdf.line;
-import static shoal.verticles.pdf.MadePdf.stream;
+import static shoal.verticles.document.MadePdf.line;
+import static shoal.verticles.document.MadePdf.stream;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(120)
-final class PdfReaderTest {
+final class DocumentReaderTest {
     private static final String PICTURE = "BI /W 1 /H 1 /BPC 8 /CS/G ID x EI\n";
 
     @Test
@@ -32,8 +32,14 @@ final class PdfReaderTest {
                 + line(320, 700, "Caf\u00e9")
                 + line(320, 686, "next.");
         assertEquals(
-                new PdfReader.Reading("The first\ncolumn.\nCafé\nnext.\n\n[Page 2 has no text.]\n\n日本語", 3, null),
-                PdfReader.read(MadePdf.of(List.of(columns, PICTURE, "BT /J 12 Tf 72 700 Td <65E5672C8A9E> Tj ET"))));
+                new Document(
+                        "The first\ncolumn.\nCafé\nnext.\n\n[Page 2 has no text.]\n\n日本語",
+                        3,
+                        List.of("Page 2 has no text."),
+                        null),
+                DocumentReader.read(
+                        MadePdf.of(List.of(columns, PICTURE, "BT /J 12 Tf 72 700 Td <65E5672C8A9E> Tj ET")),
+                        Pages.ALL));
     }
 
     @Test
@@ -43,28 +49,39 @@ final class PdfReaderTest {
                 "/AcroForm<</Fields[3 0 R 4 0 R]>>",
                 "",
                 List.of("<</FT/Tx /T(f1) /TU(Town) /V(Oslo)>>", "<</FT/Tx /T(f2)>>"));
-        assertEquals("Order\n\nTown: Oslo", PdfText.of(form).text());
+        assertEquals("Order\n\nTown: Oslo", PdfText.of(form, Pages.ALL).text());
     }
 
     @Test
     void eachFileWithoutTextSaysWhy() throws Exception {
         byte[] whole = MadePdf.saying("Tide");
-        assertEquals(PdfFault.NO_TEXT, PdfText.of(MadePdf.of(List.of(PICTURE))).fault());
-        assertEquals(PdfFault.DAMAGED, PdfText.of(Arrays.copyOf(whole, 40)).fault());
-        assertEquals(PdfFault.ENCRYPTED, PdfText.of(encrypted(whole, "secret")).fault());
-        assertEquals("Tide", PdfText.of(encrypted(whole, "")).text());
         assertEquals(
-                PdfFault.SIZE, PdfReader.read(new byte[PdfReader.MAX_BYTES + 1]).fault());
+                DocumentFault.NO_TEXT,
+                PdfText.of(MadePdf.of(List.of(PICTURE)), Pages.ALL).fault());
+        assertEquals(
+                DocumentFault.DAMAGED,
+                PdfText.of(Arrays.copyOf(whole, 40), Pages.ALL).fault());
+        assertEquals(
+                DocumentFault.ENCRYPTED,
+                PdfText.of(encrypted(whole, "secret"), Pages.ALL).fault());
+        assertEquals("Tide", PdfText.of(encrypted(whole, ""), Pages.ALL).text());
+        assertEquals(
+                DocumentFault.SIZE,
+                DocumentReader.read(new byte[DocumentReader.MAX_BYTES + 1], Pages.ALL)
+                        .fault());
         String page = line(72, 700, "a");
         assertEquals(
-                1000, PdfText.of(MadePdf.of(Collections.nCopies(1000, page))).pages());
+                1000,
+                PdfText.of(MadePdf.of(Collections.nCopies(1000, page)), Pages.ALL)
+                        .pages());
         assertEquals(
-                PdfFault.PAGES,
-                PdfText.of(MadePdf.of(Collections.nCopies(1001, page))).fault());
-        String wordy = "/Span<</ActualText(" + "a".repeat(PdfReader.MAX_CHARS / 2) + ")>> BDC " + page + "EMC";
+                DocumentFault.PAGES,
+                PdfText.of(MadePdf.of(Collections.nCopies(1001, page)), Pages.ALL)
+                        .fault());
+        String wordy = "/Span<</ActualText(" + "a".repeat(DocumentReader.MAX_CHARS / 2) + ")>> BDC " + page + "EMC";
         assertEquals(
-                PdfFault.TEXT,
-                PdfText.of(MadePdf.of(List.of(wordy, wordy, page))).fault());
+                DocumentFault.TEXT,
+                PdfText.of(MadePdf.of(List.of(wordy, wordy, page)), Pages.ALL).fault());
     }
 
     private static byte[] encrypted(byte[] file, String password) throws IOException {
@@ -89,8 +106,9 @@ final class PdfReaderTest {
                 "",
                 List.of());
         assertEquals(
-                PdfFault.MEMORY,
-                PdfReader.read(file, Duration.ofSeconds(60), 32).fault());
+                DocumentFault.MEMORY,
+                DocumentReader.inProcess(file, Pages.ALL, Duration.ofSeconds(60), 32)
+                        .fault());
     }
 
     @Test
@@ -110,7 +128,9 @@ final class PdfReaderTest {
                         .toList());
         List<ProcessHandle> before = ProcessHandle.current().children().toList();
         assertEquals(
-                PdfFault.TIME, PdfReader.read(file, Duration.ofSeconds(1), 256).fault());
+                DocumentFault.TIME,
+                DocumentReader.inProcess(file, Pages.ALL, Duration.ofSeconds(1), 256)
+                        .fault());
         assertEquals(before, ProcessHandle.current().children().toList());
     }
 }

@@ -9,9 +9,17 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import shoal.verticles.environment.Environment;
 
-/** Finds the pictures that a message names by their paths. */
-final class NamedPictures {
-    private static final Pattern ENDING = Pattern.compile("(?i)\\.(png|jpe?g|webp|gif|bmp)(?![\\w/\\\\]|\\.\\w)");
+/** Finds the pictures and documents that a message names by their paths. */
+final class NamedFiles {
+    private static final String PICTURES = "png|jpe?g|jfif|webp|gif|bmp|hei[cf]|avif|tiff?|dng";
+
+    /** People speak of such files without meaning their content, so a bare name attaches none. */
+    private static final String TEXTS = "txt|md|csv|tsv|log";
+
+    /** Also of files that are not read, so that the user is told. */
+    private static final Pattern ENDING = Pattern.compile(
+            "(?i)\\.(" + PICTURES + "|" + TEXTS + "|pdf|docx?|xlsx?|pptx?|od[tsp]|rtf)(?![\\w/\\\\]|\\.\\w)");
+
     private static final String BEFORE_PATH = " \t\"'`‘“(<[=:,";
     private static final int MAX_LENGTH = 300;
     private static final String PATH = "(\\S.{0," + MAX_LENGTH + "}?(?:" + ENDING + ")[\"'’”]?)";
@@ -21,7 +29,7 @@ final class NamedPictures {
     /** Each is looked for on disk at several lengths. */
     private static final int MAX_NAMES = 100;
 
-    private NamedPictures() {}
+    private NamedFiles() {}
 
     /** The files that exist, each once. A path may have spaces, so the longest one counts. */
     static List<Path> in(Environment environment, String question) {
@@ -37,7 +45,10 @@ final class NamedPictures {
                         // What follows the scheme of an address would pass for a path, on Windows for one of another
                         // host.
                         .filter(start -> !question.startsWith("//", start))
-                        .mapToObj(start -> ChatImages.find(environment, question.substring(start, ending.end())))
+                        .mapToObj(start -> question.substring(start, ending.end()))
+                        .filter(path ->
+                                !ending.group(1).matches("(?i)" + TEXTS) || path.contains("/") || path.contains("\\"))
+                        .map(path -> ChatImages.find(environment, path))
                         .flatMap(Optional::stream)
                         .findFirst()
                         .stream())
@@ -62,12 +73,16 @@ final class NamedPictures {
                 : question;
     }
 
-    /** The first word that can only be meant as a picture's path. */
+    /** The first word that can only be meant as such a file's path. */
     static Optional<String> meantIn(String question) {
         return Pattern.compile("(?<!\\S)(\\.{0,2}|~)/[^\\s/]\\S{0," + MAX_LENGTH + "}" + ENDING)
                 .matcher(question)
                 .results()
                 .map(MatchResult::group)
                 .findFirst();
+    }
+
+    static boolean isOfPicture(String path) {
+        return path.matches("(?i).*\\.(" + PICTURES + ")");
     }
 }

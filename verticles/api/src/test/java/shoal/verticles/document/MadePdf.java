@@ -1,4 +1,4 @@
-package shoal.verticles.pdf;
+package shoal.verticles.document;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -30,12 +30,16 @@ public final class MadePdf {
      * @param further objects, numbered from 3
      */
     static byte[] of(List<String> streams, String inCatalog, String inResources, List<String> further) {
+        return of(streams, inCatalog, inResources, "", further);
+    }
+
+    static byte[] of(List<String> streams, String inCatalog, String inResources, String inPage, List<String> further) {
         var objects = new ArrayList<>(List.of("<</Type/Catalog /Pages 2 0 R " + inCatalog + ">>", ""));
         objects.addAll(further);
         var kids = new StringBuilder();
         for (String stream : streams) {
             objects.add(stream);
-            objects.add("<</Type/Page /Parent 2 0 R /Contents " + objects.size() + " 0 R>>");
+            objects.add("<</Type/Page /Parent 2 0 R /Contents " + objects.size() + " 0 R " + inPage + ">>");
             kids.append(objects.size()).append(" 0 R ");
         }
         objects.set(1, """

@@ -1,0 +1,202 @@
+package shoal.verticles.api.generation;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.WorkerExecutor;
+import io.vertx.ext.web.RoutingContext;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.serving.Users;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.routing.Pictures;
+import shoal.verticles.bus.Local;
+import shoal.verticles.document.Document;
+import shoal.verticles.document.DocumentFault;
+import shoal.verticles.document.DocumentReader;
+import shoal.verticles.document.FileKind;
+import shoal.verticles.document.Pages;
+import shoal.verticles.driver.UserTurns;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Reads the files of requests, and remembers their text, since a conversation sends them again at each turn. One event loop. */
+public final class Documents {
+    /** Of one request. */
+    static final int MAX_FILES = 32;
+
+    /** Each user gets one, so a slow file holds up nobody else. */
+    private static final int READERS = 2;
+
+    private static final int KEPT_CHARS = 8 << 20;
+    private static final int KEPT_FILES = 1024;
+    private static final int MAX_NAME = 128;
+    private static final String WARNING = "document";
+    private static final String NO_BASE64 = " is not in base64. Send its bytes in base64.";
+
+    /** The machine may only have been busy. */
+    private static final Duration SLOW_FILE_KEPT = Duration.ofMinutes(3);
+
+    /** A quick answer would tell that somebody has sent the same file, so each scope has its own entry. */
+    private record Key(String scope, Hash256 hash, Pages pages) {}
+
+    private static final class Sent {
+        final Contents.File part;
+        final byte[] bytes;
+        final Hash256 hash;
+        final Pages pages;
+
+        Sent(Contents.File part, byte[] bytes, Pages pages) {
+            this.part = part;
+            this.bytes = bytes;
+            this.pages = pages;
+            hash = Hash256.sha256(bytes);
+        }
+    }
+
+    private final Vertx vertx;
+    private final JsonBodies bodies;
+    private final Pictures pictures;
+    private final WorkerExecutor readers;
+    private final UserTurns turns = new UserTurns(1);
+    private final LinkedHashMap<Key, Document> kept = new LinkedHashMap<>(16, 0.75f, true);
+    private long keptChars;
+
+    Documents(Vertx vertx, JsonBodies bodies, Pictures pictures) {
+        this.vertx = vertx;
+        this.bodies = bodies;
+        this.pictures = pictures;
+        readers = vertx.createSharedWorkerExecutor("document-reader", READERS);
+    }
+
+    /** Answers {@code POST /v1/shoal/documents}. */
+    public void answer(RoutingContext request) {
+        bodies.read(request)
+                .compose(body -> {
+                    String given = body.hasNonNull("name")
+                            ? Fields.text(body, "", "name").strip()
+                            : "";
+                    String name = given.isEmpty() ? "the file" : Bounds.abridge(given, MAX_NAME);
+                    Fields.text(body, "", "data");
+                    Pages pages = pages(body);
+                    return bodies.onWorker(request, () -> {
+                                var file = new Contents.File(body, body, "data");
+                                if (file.bytes() instanceof byte[] bytes) {
+                                    return new Sent(file, bytes, pages);
+                                }
+                                throw ApiException.wrong("data", name + NO_BASE64);
+                            })
+                            .compose(sent -> read(request, sent))
+                            .map(document -> json(document, name));
+                })
+                .onFailure(request::fail)
+                .onSuccess(json -> Replies.write(request, 200, json));
+    }
+
+    private static Pages pages(ObjectNode body) {
+        try {
+            return body.hasNonNull("pages") ? new Pages(body.path("pages").asString("?")) : Pages.ALL;
+        } catch (MalformedException wrong) {
+            throw ApiException.wrong("pages", String.valueOf(wrong.getMessage()));
+        }
+    }
+
+    private static ObjectNode json(Document document, String name) {
+        if (document.fault() instanceof DocumentFault fault) {
+            String refusal = document.refusal(name).orElseThrow();
+            throw fault.isTooLarge()
+                    ? ApiException.of(413, "request_too_large", refusal)
+                    : ApiException.wrong("data", refusal);
+        }
+        var warnings = new Warnings();
+        document.warnings().forEach(text -> warnings.add(new Local.Warning(WARNING, text)));
+        return warnings.addTo(Replies.object().put("text", document.text()).put("pages", document.pages()));
+    }
+
+    /** Puts its text in the place of each file of a conversation, or why it has none. */
+    Future<?> readAll(RoutingContext request, ObjectNode body, Warnings warnings) {
+        return bodies.onWorker(request, () -> readAllButPacked(body, warnings))
+                .compose(packed -> Future.all(packed.stream()
+                        .map(sent -> read(request, sent).map(document -> {
+                            replace(sent.part, document, warnings);
+                            return document;
+                        }))
+                        .toList()));
+    }
+
+    /** Returns the files that need a process. */
+    private static List<Sent> readAllButPacked(ObjectNode body, Warnings warnings) throws InterruptedException {
+        var packed = new ArrayList<Sent>();
+        for (Contents.File part : Contents.files(body).reversed()) {
+            byte[] bytes = part.bytes();
+            if (bytes == null) {
+                part.fail("the file" + NO_BASE64);
+            } else if (FileKind.of(bytes) == FileKind.PICTURE) {
+                part.becomePicture(bytes);
+            } else if (!FileKind.of(bytes).isPacked()) {
+                replace(part, readNow(bytes, Pages.ALL), warnings);
+            } else if (packed.size() < MAX_FILES) {
+                packed.add(new Sent(part, bytes, Pages.ALL));
+            } else {
+                part.fail("only the last " + MAX_FILES + " PDFs and Word documents of a request are read. Send fewer.");
+            }
+        }
+        return packed;
+    }
+
+    private static void replace(Contents.File part, Document document, Warnings warnings) {
+        document.warnings()
+                .forEach(text -> warnings.add(
+                        new Local.Warning(WARNING, (part.name().isEmpty() ? "A file" : part.name()) + ": " + text)));
+        document.refusal("the file").ifPresentOrElse(part::fail, () -> part.replaceBy(document.text()));
+    }
+
+    private Future<Document> read(RoutingContext request, Sent sent) {
+        String user = pictures.user(request);
+        var key = new Key(Users.scope(user), sent.hash, sent.pages);
+        if (kept.get(key) instanceof Document known) {
+            return Future.succeededFuture(known);
+        }
+        return turns.run(user, () -> {
+            if (kept.get(key) instanceof Document known) {
+                return Future.succeededFuture(known);
+            }
+            if (request.response().closed()) {
+                return Future.failedFuture(ApiException.refused("the client has left"));
+            }
+            return readers.executeBlocking(() -> readNow(sent.bytes, sent.pages), false)
+                    .map(reading -> keep(key, reading));
+        });
+    }
+
+    private static Document readNow(byte[] bytes, Pages pages) throws InterruptedException {
+        try {
+            return DocumentReader.read(bytes, pages);
+        } catch (IOException failure) {
+            throw ApiException.notReady("this machine cannot read a document now (" + failure.getMessage()
+                    + "); try again, or send its text");
+        }
+    }
+
+    /** A file that was too slow is kept as that for a while, or each later turn of its conversation would wait for it again. */
+    private Document keep(Key key, Document reading) {
+        if (kept.putIfAbsent(key, reading) == null) {
+            keptChars += reading.text().length();
+            if (reading.fault() == DocumentFault.TIME) {
+                vertx.setTimer(SLOW_FILE_KEPT.toMillis(), _ -> kept.remove(key, reading));
+            }
+        }
+        while (keptChars > KEPT_CHARS || kept.size() > KEPT_FILES) {
+            keptChars -= kept.pollFirstEntry().getValue().text().length();
+        }
+        return reading;
+    }
+}
