@@ -669,6 +669,16 @@ class HouseTest {
         may("verticles.api.embeddings", "bridge.model", "codec.wire");
         may("verticles.api", "verticles.api.embeddings");
         may("verticles.document.layout");
+        may("verticles.api", "verticles.api.kept");
+        may(
+                "verticles.api.kept",
+                "verticles.api.http",
+                "verticles.api.routing",
+                "verticles.bus",
+                "verticles.client",
+                "codec.base",
+                "codec.serving",
+                "codec.wire");
         List.of("bridge.convert", "bridge.generate").forEach(user -> may(user, "bridge.model.text.jinja"));
         may("verticles.document", "verticles.document.layout", "verticles.config", "codec.base");
         may("verticles.cli.model", "verticles.document");

@@ -120,6 +120,17 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
     private long nowNanos;
     private boolean over;
 
+    public AnswerOwner() {
+        this(Progress.NONE);
+    }
+
+    /** @param had what another owner has delivered */
+    public AnswerOwner(Progress had) {
+        delivered.addAll(had.tokens());
+        provenance = had.provenance();
+        moves = had.recoveries();
+    }
+
     /** Whether what this attempt says still counts. */
     public boolean isCurrent(int number) {
         return !over && current != null && number == attempt;

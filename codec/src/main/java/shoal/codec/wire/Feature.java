@@ -62,7 +62,9 @@ public enum Feature {
     /** The sender takes {@link Frame.Records}, in the place of a message for each kind of record. */
     RECORDS(null),
     /** The sender takes word of how far its jobs' prompts are read. */
-    READING(null);
+    READING(null),
+    /** The sender keeps answers for clients who are away, and takes copies of other machines'. */
+    KEPT_ANSWERS(null);
 
     private final @Nullable StreamKind stream;
 

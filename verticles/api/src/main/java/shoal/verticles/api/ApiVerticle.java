@@ -10,6 +10,7 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.handler.BodyHandler;
 import java.net.URI;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.function.IntSupplier;
@@ -33,6 +34,7 @@ import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.api.http.Visitors;
+import shoal.verticles.api.kept.KeptRoutes;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.ModelRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
@@ -81,7 +83,7 @@ public final class ApiVerticle extends VerticleBase {
     private @Nullable ShardStore store;
     private Supplier<ModelList> listed = () -> new ModelList(List.of());
 
-    private Runnable stopListening = () -> {};
+    private final List<Runnable> atStop = new ArrayList<>();
     private int port;
 
     /** @param key that clients must send, or null if any client may ask */
@@ -192,7 +194,7 @@ public final class ApiVerticle extends VerticleBase {
 
     @Override
     public Future<?> stop() {
-        stopListening.run();
+        atStop.forEach(Runnable::run);
         return entrance.stop();
     }
 
@@ -210,9 +212,7 @@ public final class ApiVerticle extends VerticleBase {
     private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics, Visitors visitors) {
         var access = new Access(settings, entrance);
         var keys = new Keys(environment.localSecret(), access, key, people);
-        if (people != null) {
-            stopListening = people.onChange(() -> context.runOnContext(_ -> keys.endRemoved()));
-        }
+
         var pictures = new Pictures(bus, inner, hasRoster);
         var bodies = new JsonBodies(vertx, pictures::user);
         var proxy = new ProxyClient(
@@ -225,6 +225,14 @@ public final class ApiVerticle extends VerticleBase {
                 new OnDemand(bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
                 new Meter(people));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
+        var kept = new KeptRoutes(endpoint, profile.cluster().name(), inner, models, bodies, people);
+        atStop.add(kept::close);
+        if (people != null) {
+            atStop.add(people.onChange(() -> context.runOnContext(_ -> {
+                keys.endRemoved();
+                kept.endRemoved();
+            })));
+        }
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);
         router.route().handler(visitors::check).handler(access::checkHost).handler(access::checkOrigin);
@@ -249,6 +257,7 @@ public final class ApiVerticle extends VerticleBase {
         router.post().handler(JsonBodies::requireType);
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_IMAGES));
 
+        kept.mount(router, keepAlive);
         new OpenAiRoutes(models, generator).mount(router);
         new AnthropicRoutes(models, generator).mount(router);
         new OllamaRoutes(models, generator, bodies).mount(router);

@@ -502,8 +502,17 @@ public sealed interface Local {
     }
 
     /** Tells a client that a part of its request did not reach the model. */
-    record Warning(String code, String message) {
+    record Warning(String code, String message, int keptMessages) {
         private static final String TRUNCATED = "truncated";
+
+        public Warning(String code, String message) {
+            this(code, message, 0);
+        }
+
+        /** @param count of a truncated conversation's newest messages that the model sees */
+        public Warning keeping(int count) {
+            return new Warning(code, message, count);
+        }
 
         public static Warning ignored(String message) {
             return new Warning("ignored", message);

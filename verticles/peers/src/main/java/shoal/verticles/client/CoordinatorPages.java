@@ -46,6 +46,16 @@ public final class CoordinatorPages {
     /** @param user on whose behalf it is asked; empty for the machine's own */
     public static Future<JsonNode> get(
             Peers peers, NodeId coordinator, String path, String user, Duration timeout, int maxBytes) {
+        return ask(
+                peers,
+                coordinator,
+                new Frame.DoorAsk("GET", path, "", user, ByteBuffer.allocate(0)),
+                timeout,
+                maxBytes);
+    }
+
+    public static Future<JsonNode> ask(
+            Peers peers, NodeId coordinator, Frame.DoorAsk ask, Duration timeout, int maxBytes) {
         Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         peers.connect(coordinator)
@@ -65,10 +75,11 @@ public final class CoordinatorPages {
                             told.tryFail("it answered " + frame.type());
                         }
                     });
-                    stream.send(new Frame.DoorAsk("GET", path, "", user, ByteBuffer.allocate(0)));
+                    stream.send(ask);
                     told.future().onFailure(_ -> stream.reset());
                 });
-        peers.vertx().setTimer(timeout.toMillis(), _ -> told.tryFail("it takes too long"));
+        long timer = peers.vertx().setTimer(timeout.toMillis(), _ -> told.tryFail("it takes too long"));
+        told.future().onComplete(_ -> peers.vertx().cancelTimer(timer));
         return told.future().map(bytes -> JsonMapper.shared().readTree(bytes.getBytes()));
     }
 }

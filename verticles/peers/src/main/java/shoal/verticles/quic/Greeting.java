@@ -59,6 +59,7 @@ final class Greeting {
             Feature.TAKEOVER,
             Feature.PROGRESS,
             Feature.READING,
+            Feature.KEPT_ANSWERS,
             Feature.URGENCY,
             Feature.ADMINISTRATORS);
 

@@ -57,6 +57,11 @@ public final class Keys {
         return request.get(PERSON);
     }
 
+    /** For a request that the machine sends in a person's name. */
+    public static void actAs(RoutingContext request, Person person) {
+        request.put(PERSON, person);
+    }
+
     /** A program of the machine's user may; so may a person with that right. */
     public static boolean mayManage(RoutingContext request) {
         return !(personOf(request) instanceof Person person) || person.mayManage();

@@ -40,6 +40,7 @@ public final class RouteRights {
             POST /api/embed, POST /api/embeddings, HEAD /api/blobs/*, POST /api/blobs/*, GET /api/blobs/*,
             POST /infill, POST /tokenize, POST /detokenize, GET /props, GET /metrics,
             GET /v1/shoal/responses/:id, GET /v1/shoal/streams/:id, POST /v1/shoal/prefetch, POST /v1/shoal/gatekeeper,
+            POST /v1/shoal/streams/:id, POST /v1/shoal/streams/:id/stop, POST /v1/shoal/streams/:id/copy,
             GET /v1/shoal/models, GET /v1/shoal/catalogue, GET /v1/shoal/nodes, GET /v1/shoal/loads, GET /v1/shoal/plan,
             POST /v1/shoal/documents,
             POST /v1/shoal/proof, GET /v1/shoal/evidence/:node, GET /v1/shoal/events, GET /v1/shoal/peer,

@@ -39,7 +39,12 @@ public final class Warnings {
     public ObjectNode addTo(ObjectNode reply) {
         if (!all.isEmpty()) {
             var list = reply.putArray("warnings");
-            all.forEach(each -> list.addObject().put("code", each.code()).put("message", each.message()));
+            for (Local.Warning each : all) {
+                ObjectNode entry = list.addObject().put("code", each.code()).put("message", each.message());
+                if (each.keptMessages() > 0) {
+                    entry.put("kept_messages", each.keptMessages());
+                }
+            }
         }
         return reply;
     }

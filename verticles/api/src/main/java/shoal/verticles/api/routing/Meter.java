@@ -64,13 +64,15 @@ public final class Meter {
         private final OptionalLong person;
         private List<Integer> unbookedPrompt = List.of();
         private int unbooked;
+        private boolean isPromptPaid;
 
         private Tab(OptionalLong person) {
             this.person = person;
         }
 
         /** Ask it before the first token: many requests may have been accepted while tokens were left.  */
-        @Nullable String refusal() {
+        @Nullable
+        String refusal() {
             return person.isPresent() ? Meter.this.refusal(person.getAsLong()) : null;
         }
 
@@ -85,10 +87,16 @@ public final class Meter {
                             .isEmpty();
         }
 
+        /** The machine that began the answer has counted its prompt. */
+        void sparePrompt() {
+            isPromptPaid = true;
+        }
+
         void hear(Local news) {
             switch (news) {
                 case Local.GenerationAccepted accepted ->
-                    unbookedPrompt = accepted.prompt().ids();
+                    unbookedPrompt =
+                            isPromptPaid ? List.of() : accepted.prompt().ids();
                 case Local.GenerationNews.Piece piece -> {
                     running.add(this);
                     if (piece.cachedTokens() >= 0) {

@@ -28,6 +28,9 @@ public final class ModelJson {
             entry.put("accepting", true);
         }
         facts.capabilities().forEach(entry.putArray("capabilities")::add);
+        if (model.preset().parameters().get("num_ctx") instanceof Double window) {
+            entry.put("num_ctx", window.intValue());
+        }
         if (model.sees()) {
             entry.putObject("architecture")
                     .putArray("input_modalities")

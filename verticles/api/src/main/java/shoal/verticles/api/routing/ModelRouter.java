@@ -117,7 +117,15 @@ public final class ModelRouter {
                         : job instanceof Local.StartGeneration text
                                 ? text.client().user()
                                 : "");
-        var answer = new OwnedAnswer(proxy, own, model, job, tab, client, why -> awaited.accept(pictures.spell(why)));
+        OnBehalf absent = request == null ? null : OnBehalf.of(request);
+        var answer = new OwnedAnswer(
+                proxy,
+                own,
+                model,
+                absent == null ? job : job.as(job.id(), absent.resumed()),
+                tab,
+                absent == null ? client : ((Consumer<Local>) absent::hear).andThen(client),
+                why -> awaited.accept(pictures.spell(why)));
         answer.begin(request == null ? proxy.own() : request.get(FIRST, proxy.own()));
         if (request != null) {
             OnDemand.refusalOf(request).onSuccess(answer::refuse);

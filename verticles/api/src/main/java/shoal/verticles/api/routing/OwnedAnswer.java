@@ -12,6 +12,7 @@ import shoal.codec.serving.AnswerOwner.Input;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
 import shoal.verticles.bus.AnswerClock;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
@@ -29,7 +30,11 @@ public final class OwnedAnswer {
     private final Consumer<Local> client;
     private final Consumer<String> awaited;
     private final AnswerClock clock = new AnswerClock(System.nanoTime());
-    private final AnswerOwner<Local> owner = new AnswerOwner<>();
+    private final AnswerOwner<Local> owner;
+
+    /** Null unless another machine has begun the answer. */
+    private final Local.@Nullable Resumed inherited;
+
     private final MachineDriver<Input<Local>, Effect<Local>> driver;
     private @Nullable Attempt attempt;
     private Local.@Nullable GenerationAccepted accepted;
@@ -56,6 +61,12 @@ public final class OwnedAnswer {
         this.model = model;
         this.job = job;
         this.tab = tab;
+        inherited = job instanceof Local.StartGeneration text ? text.resumed() : null;
+        owner = new AnswerOwner<>(inherited == null ? Progress.NONE : inherited.progress());
+        if (inherited != null) {
+            hasBegun = true;
+            tab.sparePrompt();
+        }
         this.client = ((Consumer<Local>) tab::hear).andThen(client);
         driver = new MachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
             cancel();
@@ -154,7 +165,9 @@ public final class OwnedAnswer {
         tokens = wish.progress().tokens().size();
         Local.Job next = job.as(
                 hasMoved ? job.id() + "#" + number : job.id(),
-                accepted == null ? null : new Local.Resumed(accepted.prompt().ids(), wish.progress()));
+                accepted == null
+                        ? inherited
+                        : new Local.Resumed(accepted.prompt().ids(), wish.progress()));
         attempt = proxy.own().equals(wish.coordinator())
                 ? own.start(own.of(model.file()), next, news -> hear(number, news))
                 : proxy.start(wish.coordinator(), model.file(), next, news -> hear(number, news));

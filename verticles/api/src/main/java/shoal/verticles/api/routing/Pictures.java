@@ -177,6 +177,9 @@ public final class Pictures {
 
     /** Names the client for queues and caches: a person, or else the address that its request comes from. */
     public String user(RoutingContext request) {
+        if (OnBehalf.of(request) instanceof OnBehalf absent) {
+            return absent.user();
+        }
         if (door.user(request.request()) instanceof String elsewhere) {
             return elsewhere;
         }

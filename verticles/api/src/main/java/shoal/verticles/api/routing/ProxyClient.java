@@ -169,6 +169,11 @@ public final class ProxyClient {
                 .compose(swarm -> offer(request, swarm, _ -> true, status -> status != 404 && status != 503));
     }
 
+    /** Hands on a request that is about no model. */
+    public Future<Boolean> handOn(RoutingContext request, NodeId machine) {
+        return handOn(request, null, machine, "", _ -> true);
+    }
+
     /** Fails if the coordinator is gone before it has answered. @param body in place of the request's own; null for that */
     Future<Boolean> handOnWhole(RoutingContext request, @Nullable Buffer body, NodeId coordinator, String model) {
         return handOn(request, body, coordinator, model, _ -> true)
@@ -197,7 +202,9 @@ public final class ProxyClient {
                     }
                     handed.begin(ask);
                     OnDemand.refusalOf(request).onSuccess(why -> handed.refuse(request, why));
-                    watch(handed, coordinator, model);
+                    if (!model.isEmpty()) {
+                        watch(handed, coordinator, model);
+                    }
                 }));
     }
 

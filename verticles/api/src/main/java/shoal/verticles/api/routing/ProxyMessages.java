@@ -108,6 +108,9 @@ final class ProxyMessages {
                         id -> out.putVarint(id)
                                 .putSizedBytes(prompt.vocabulary().apply(id)));
                 putList(warnings, warning -> out.putText(warning.code()).putText(warning.message()));
+                if (warnings.stream().anyMatch(warning -> warning.keptMessages() > 0)) {
+                    warnings.forEach(warning -> out.putVarint(warning.keptMessages()));
+                }
             }
             case Local.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
@@ -293,7 +296,12 @@ final class ProxyMessages {
                             "");
                 case FINISH -> new Local.FinishGeneration(job);
                 case ACCEPTED ->
-                    new Local.GenerationAccepted(text(), tokenized(), list(() -> new Local.Warning(text(), text())));
+                    new Local.GenerationAccepted(
+                            text(),
+                            tokenized(),
+                            list(() -> new Local.Warning(text(), text())).stream()
+                                    .map(warning -> in.remaining() == 0 ? warning : warning.keeping(number()))
+                                    .toList());
                 case TOO_LONG -> new Local.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new Local.BadRequest(text());
                 case READING -> new Local.GenerationNews.Reading(text());

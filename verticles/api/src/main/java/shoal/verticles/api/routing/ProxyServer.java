@@ -1,5 +1,6 @@
 package shoal.verticles.api.routing;
 
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClient;
@@ -95,8 +96,26 @@ public final class ProxyServer {
         endpoint.onStream(StreamKind.DOOR, this::serve);
     }
 
+    private RequestOptions toOwnServer(HttpMethod method, String path) {
+        var options = new RequestOptions()
+                .setHost(profile.api().hostHere())
+                .setPort(port.getAsInt())
+                .setMethod(method)
+                .setURI(path);
+        if (profile.api().isLoopback()) {
+            options.putHeader("Host", "localhost");
+        }
+        return key == null ? options : options.putHeader("Authorization", "Bearer " + key);
+    }
+
+    /** Opens a request to this machine's HTTP server, as one of its own programs would. */
+    public Future<HttpClientRequest> post(String path) {
+        return client.request(toOwnServer(HttpMethod.POST, path).putHeader("Content-Type", "application/json"));
+    }
+
     /** Returns the client of a forwarded request, or null for a request that came here directly. */
-    @Nullable String user(HttpServerRequest request) {
+    @Nullable
+    String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;
@@ -248,21 +267,12 @@ public final class ProxyServer {
                     open.reset();
                 }
             });
-            var options = new RequestOptions()
-                    .setHost(profile.api().hostHere())
-                    .setPort(port.getAsInt())
-                    .setMethod(HttpMethod.valueOf(ask.method()))
-                    .setURI(ask.path())
+            RequestOptions options = toOwnServer(HttpMethod.valueOf(ask.method()), ask.path())
                     .putHeader(HEADER, word + " " + user(stream.peer(), ask.user()));
             if (!stream.peer().right().includes(Right.COORDINATE)) {
                 options.putHeader(ASKS_ONLY, "1");
             }
-            if (profile.api().isLoopback()) {
-                options.putHeader("Host", "localhost");
-            }
-            if (key != null) {
-                options.putHeader("Authorization", "Bearer " + key);
-            }
+
             if (!ask.lastEventId().isEmpty()) {
                 options.putHeader("Last-Event-ID", ask.lastEventId());
             }

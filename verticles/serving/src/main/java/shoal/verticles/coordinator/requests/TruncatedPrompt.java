@@ -1,6 +1,7 @@
 package shoal.verticles.coordinator.requests;
 
 import java.util.List;
+import java.util.Map;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -80,7 +81,11 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
         return new TruncatedPrompt(
                 kept,
                 Local.Warning.truncated("the prompt of " + tokens + " tokens was truncated: "
-                        + (all - kept.messages().size()) + " of its " + all
-                        + " messages are left out, the oldest first"));
+                                + (all - kept.messages().size()) + " of its " + all
+                                + " messages are left out, the oldest first")
+                        .keeping((int) kept.messages().stream()
+                                .filter(message ->
+                                        message instanceof Map<?, ?> fields && !"system".equals(fields.get("role")))
+                                .count()));
     }
 }

@@ -1,0 +1,231 @@
+package shoal.verticles.api.kept;
+
+import io.vertx.core.Future;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.client.CoordinatorPages;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * Copies an answer, while it is written, to machines that may coordinate, and so may see its text anyway. When its writer falls silent,
+ * one of them goes on from the tokens. docs/internals/PROTOCOL.md has the messages.
+ */
+final class AnswerCopies {
+    private static final int COPIES = 2;
+    private static final long PUSH_MILLIS = 100;
+    private static final long BEAT_NANOS = Duration.ofSeconds(1).toNanos();
+
+    /** The second copy waits twice as long, so that only one takes over. */
+    private static final long SILENCE_MILLIS = 3000;
+
+    private static final Duration REPLY = Duration.ofSeconds(2);
+
+    /** A question with pictures takes so long on a slow link. */
+    private static final Duration PUSH = Duration.ofSeconds(30);
+
+    /** What another machine has of an answer. */
+    record Standing(NodeId machine, JsonNode json) {
+        boolean is(String flag) {
+            return json.path(flag).asBoolean(false);
+        }
+    }
+
+    private final Peers peers;
+    private final String cluster;
+    private final AnswerShelf shelf;
+    private final Consumer<KeptAnswer> takeOver;
+
+    AnswerCopies(Peers peers, String cluster, AnswerShelf shelf, Consumer<KeptAnswer> takeOver) {
+        this.peers = peers;
+        this.cluster = cluster;
+        this.shelf = shelf;
+        this.takeOver = takeOver;
+    }
+
+    private Future<List<NodeId>> holders() {
+        return peers.connected()
+                .map(all -> all.stream()
+                        .filter(peer -> peer.isCoordinatorOf(cluster) && peer.has(Feature.KEPT_ANSWERS))
+                        .map(PeerConnection::id)
+                        .distinct()
+                        .sorted(Comparator.comparing(NodeId::toHex))
+                        .toList())
+                .otherwise(List.of());
+    }
+
+    private Future<Standing> send(NodeId machine, String path, String user, ByteBuffer body, Duration timeout) {
+        return body.remaining() > Frame.DoorAsk.MAX_BODY_BYTES
+                ? Future.failedFuture("it is too large")
+                : CoordinatorPages.ask(
+                                peers,
+                                machine,
+                                new Frame.DoorAsk("POST", KeptRoutes.PATH + path, "", user, body),
+                                timeout,
+                                CoordinatorPages.USUAL_BYTES)
+                        .map(json -> new Standing(machine, json));
+    }
+
+    /** Completes with the machines that know the answer. @param step {@code stop}, or {@code copy} to change nothing */
+    Future<List<Standing>> askAll(String id, String step, String user) {
+        return holders().compose(all -> {
+            List<Future<Standing>> asked = all.stream()
+                    .map(machine -> send(machine, id + "/" + step, user, ByteBuffer.wrap(new byte[1]), REPLY))
+                    .toList();
+            return Future.join(asked)
+                    .transform(_ -> Future.succeededFuture(asked.stream()
+                            .filter(Future::succeeded)
+                            .map(Future::result)
+                            .filter(each -> each.json.has("term"))
+                            .toList()));
+        });
+    }
+
+    static ObjectNode standing(@Nullable KeptAnswer answer) {
+        return answer == null
+                ? Replies.object()
+                : Replies.object()
+                        .put("term", answer.term)
+                        .put("writes", answer.writer != null)
+                        .put("whole", answer.transcript().isWhole())
+                        .put("stopped", answer.isStopped());
+    }
+
+    /** Takes a writer's message, and returns the reply. */
+    ObjectNode receive(String id, String user, ByteCursor in) {
+        KeptAnswer known = shelf.find(id, user);
+        int rank = (int) in.readVarint("rank", 0, COPIES);
+        if (rank == 0) {
+            return standing(known);
+        }
+        int term = (int) in.readVarint("term", 0, Short.MAX_VALUE);
+        if (known != null
+                && (known.isStopped()
+                        || known.transcript().isWhole()
+                        || known.term > term
+                        || known.term == term && known.writer != null)) {
+            return standing(known);
+        }
+        Transcript read = (known == null || known.term < term ? new Transcript() : known.transcript()).read(in);
+        if (read == null) {
+            return Replies.object();
+        }
+        KeptAnswer copy = known == null ? shelf.add(new KeptAnswer(id, user, read)) : known;
+        if (!read.equals(copy.transcript())) {
+            copy.yieldTo(read);
+        }
+        copy.term = term;
+        copy.grew();
+        watch(copy, rank);
+        return Replies.object().put("taken", true);
+    }
+
+    /** The silence may be this machine's own, as after its sleep, so the others are asked first. */
+    private void watch(KeptAnswer copy, int rank) {
+        long heard = copy.newsNanos;
+        BooleanSupplier isOrphan =
+                () -> shelf.holds(copy) && copy.newsNanos == heard && copy.writer == null && !copy.isOver();
+        peers.vertx().setTimer(rank * SILENCE_MILLIS, _ -> {
+            if (isOrphan.getAsBoolean()) {
+                askAll(copy.id, "copy", copy.user).onSuccess(others -> {
+                    if (!isOrphan.getAsBoolean()) {
+                        return;
+                    }
+                    if (others.stream().anyMatch(other -> other.is("whole") || other.is("stopped"))) {
+                        shelf.remove(copy);
+                    } else if (others.stream().anyMatch(other -> other.is("writes"))) {
+                        watch(copy, rank);
+                    } else {
+                        copy.term += rank;
+                        takeOver.accept(copy);
+                    }
+                });
+            }
+        });
+    }
+
+    /** Sends what this machine writes, until the holders have its end. */
+    void spread(KeptAnswer answer) {
+        new Spreading(answer).round();
+    }
+
+    private static final class Holder {
+        Transcript.@Nullable Mark had;
+        long sentNanos = System.nanoTime() - BEAT_NANOS;
+        boolean isBusy;
+        boolean isDone;
+    }
+
+    private final class Spreading {
+        private final KeptAnswer answer;
+        private final Transcript transcript;
+        private final Map<NodeId, Holder> holders = new HashMap<>();
+
+        Spreading(KeptAnswer answer) {
+            this.answer = answer;
+            transcript = answer.transcript();
+        }
+
+        private boolean isCurrent() {
+            return transcript.equals(answer.transcript());
+        }
+
+        void round() {
+            holders().onSuccess(all -> {
+                boolean isDone = answer.isOver();
+                for (int i = 0; isCurrent() && i < Math.min(COPIES, all.size()); i++) {
+                    Holder holder = holders.computeIfAbsent(all.get(i), _ -> new Holder());
+                    isDone &= holder.isDone || System.nanoTime() - answer.newsNanos > PUSH.toNanos();
+                    boolean hasNews = holder.had != null
+                            && (answer.isOver() || !transcript.mark().equals(holder.had));
+                    if (!holder.isBusy
+                            && !holder.isDone
+                            && (hasNews || System.nanoTime() - holder.sentNanos >= BEAT_NANOS)) {
+                        push(all.get(i), holder, i + 1);
+                    }
+                }
+                if (isCurrent() && !isDone) {
+                    peers.vertx().setTimer(PUSH_MILLIS, _ -> round());
+                }
+            });
+        }
+
+        private void push(NodeId machine, Holder holder, int rank) {
+            ByteWriter out = new ByteWriter().putVarint(rank).putVarint(answer.term);
+            transcript.write(out, holder.had);
+            Transcript.Mark sent = transcript.mark();
+            boolean wasOver = answer.isOver();
+            holder.isBusy = true;
+            holder.sentNanos = System.nanoTime();
+            send(machine, answer.id + "/copy", answer.user, out.asBuffer(), PUSH)
+                    .otherwise(new Standing(machine, Replies.object()))
+                    .onSuccess(reply -> {
+                        holder.isBusy = false;
+                        holder.had = reply.is("taken") ? sent : null;
+                        holder.isDone = reply.is("taken") ? wasOver : !reply.json.isEmpty();
+                        if (reply.is("stopped")) {
+                            answer.stop();
+                        } else if (isCurrent()
+                                && !transcript.isWhole()
+                                && (reply.is("whole") || reply.json.path("term").asInt(0) > answer.term)) {
+                            shelf.remove(answer);
+                        }
+                    });
+        }
+    }
+}

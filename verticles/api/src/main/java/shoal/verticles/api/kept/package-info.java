@@ -1,0 +1,5 @@
+/** Answers that go on while their client is away, and wait for it. All of it runs on one event loop. */
+@NullMarked
+package shoal.verticles.api.kept;
+
+import org.jspecify.annotations.NullMarked;
