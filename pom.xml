@@ -242,6 +242,12 @@
       </dependency>
       <dependency>
         <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-api</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-app</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 
 git ls-files -z '*.sh' shoal .ci/run .ci/offline 'config/package/deb/p*' | xargs -0 shellcheck --external-sources --severity=warning
 "$actionlint/bin/actionlint"
-(cd verticles && PATH=$PWD/app/src/test/page/node_modules/.bin:$PATH && biome ci --error-on-warnings && tsc -p app/src/test/page && tsc -p browser/test)
+(cd verticles && PATH=$PWD/app/src/test/page/node_modules/.bin:$PATH && biome ci --error-on-warnings && tsc -p app/src/test/page && tsc -p browser/test && node app/src/test/page/browsers.js)
 "$ruff/bin/ruff" check --no-cache --config .ci/ruff.toml .ci ./*/src verticles/*/src config/helm
 "$ruff/bin/ruff" format --no-cache --check --config .ci/ruff.toml .ci ./*/src verticles/*/src config/helm
 config/helm/check.sh

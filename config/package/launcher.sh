@@ -18,4 +18,6 @@ case "${LC_ALL:-${LC_CTYPE:-${LANG:-C}}}" in
   C | POSIX) export LC_ALL=C.UTF-8 ;; # Without a locale, Java knows no letter beyond ASCII.
 esac
 . "$lib/start.sh"
-start "$lib/runtime/bin/java" "$lib" "$@"
+java=$lib/runtime/bin/java
+[ -d "$lib/runtime" ] || java=${JAVA_HOME:+$JAVA_HOME/bin/}java # An install from another platform has only the jar.
+start "$java" "$lib" "$@"

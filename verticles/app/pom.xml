@@ -76,6 +76,12 @@
     </dependency>
     <dependency>
       <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-api</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
       <artifactId>shoal-library</artifactId>
       <scope>test</scope>
     </dependency>
@@ -118,6 +124,16 @@
     <resources>
       <resource>
         <directory>src/main/resources</directory>
+      </resource>
+      <!-- A machine hands these to those that install from it. -->
+      <resource>
+        <directory>../../config/package</directory>
+        <targetPath>package</targetPath>
+        <includes>
+          <include>install.sh</include>
+          <include>launcher.sh</include>
+          <include>start.sh</include>
+        </includes>
       </resource>
       <!-- The bundled model. -->
       <resource>

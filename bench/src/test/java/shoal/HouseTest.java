@@ -669,6 +669,16 @@ class HouseTest {
         may("verticles.api.embeddings", "bridge.model", "codec.wire");
         may("verticles.api", "verticles.api.embeddings");
         may("verticles.document.layout");
+        List.of("verticles.machine", "verticles.cli.swarm").forEach(user -> may(user, "verticles.install"));
+        may(
+                "verticles.install",
+                "verticles.bus",
+                "verticles.membership",
+                "verticles.order",
+                "verticles.service",
+                "codec.base",
+                "codec.member",
+                "codec.wire");
         may("verticles.api", "verticles.api.kept");
         may(
                 "verticles.api.kept",

@@ -50,8 +50,8 @@ declare class Wllama {
   setCompat(compat: { wasm: string; worker: { code: string } } | null, mode: "firefox_safari"): void;
   loadModel(files: Blob[], options: Record<string, number | undefined>): Promise<void>;
   getLoadedContextInfo(): { n_vocab: number };
-  createChatCompletion(body: object): Promise<AsyncIterable<import("./reply.js").Chunk>>;
-  createCompletion(body: object): Promise<AsyncIterable<import("./reply.js").Chunk>>;
+  createChatCompletion(body: object): Promise<AsyncIterable<import("./kept-answer.js").Chunk>>;
+  createCompletion(body: object): Promise<AsyncIterable<import("./kept-answer.js").Chunk>>;
   exit(): Promise<void>;
 }
 

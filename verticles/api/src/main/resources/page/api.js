@@ -1,6 +1,7 @@
 import { sentence } from "./format.js";
 import { key, proof, refusal, refuse } from "./key.js";
 import { absences, base, check, heard, isHome, line, pause, unlessAborted, watching } from "./machine-choice.js";
+import { anyOf } from "./signals.js";
 
 const LOOK_UP_MILLIS = 30_000;
 /** A stream that waits says so every 10 s. */
@@ -47,7 +48,7 @@ export async function request(path, bearer, signal, body, method = body ? "POST"
     method,
     headers: { "Content-Type": "application/json", ...credentials(bearer) },
     body: JSON.stringify(body),
-    signal: AbortSignal.any(signal ? [signal, line.signal] : [line.signal]),
+    signal: anyOf(signal, line.signal),
   });
   const error = response.ok ? undefined : await errorOf(response);
   heard();
@@ -174,7 +175,7 @@ export async function* events(path, signal, body, onComment, patience) {
   }
   try {
     wait();
-    const response = await ask(path, AbortSignal.any(signal ? [signal, end.signal] : [end.signal]), body);
+    const response = await ask(path, anyOf(signal, end.signal), body);
     if (!response.body) return;
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";

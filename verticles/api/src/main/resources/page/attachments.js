@@ -3,7 +3,7 @@
 import { readDocument, showDocument } from "./documents.js";
 import { button, byId, element } from "./dom.js";
 import { tooLong } from "./gauge.js";
-import { sees } from "./reply.js";
+import { sees } from "./prompt.js";
 
 /** @import { Reading } from "./documents.js" */
 

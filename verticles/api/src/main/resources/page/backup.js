@@ -22,9 +22,11 @@ export function exportOne(conversation) {
 }
 
 /** @param {Conversation[]} all */
+export const exported = (all) => JSON.stringify({ format: FORMAT, version: 1, conversations: all }, null, 1);
+
+/** @param {Conversation[]} all */
 export function exportAll(all) {
-  const text = JSON.stringify({ format: FORMAT, version: 1, conversations: all }, null, 1);
-  download(`${FORMAT}-${new Date().toLocaleDateString("sv")}.json`, "application/json", text);
+  download(`${FORMAT}-${new Date().toLocaleDateString("sv")}.json`, "application/json", exported(all));
 }
 
 /**
@@ -69,8 +71,8 @@ export async function importAll(file) {
 /** @param {Conversation} conversation */
 const textOf = ({ messages }) =>
   messages
-    .map(({ role, content, files = [] }) =>
-      JSON.stringify([role, content, files.map(({ name, text, picture }) => [name, text, picture])]),
+    .map(({ role, content, files = [], versions = [] }) =>
+      JSON.stringify([role, content, versions.length, files.map(({ name, text, picture }) => [name, text, picture])]),
     )
     .join();
 
@@ -108,7 +110,10 @@ const MESSAGE = {
   "complete?": "boolean",
   "note?": "string",
   "error?": "string",
+  "unseen?": "number",
+  "version?": "number",
 };
+MESSAGE["versions?"] = [{ messages: [MESSAGE] }];
 /** @type {Shape} */
 const CONVERSATION = { id: /^chat-[\w-]*$/, "changed?": "number", "title?": "string", messages: [MESSAGE] };
 

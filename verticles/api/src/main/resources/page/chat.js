@@ -1,17 +1,20 @@
 // The open conversation: its messages and the field to write in.
 
+import { Answer, answerIn, answerNews, follow, keep } from "./answers.js";
 import { Attachments, preview } from "./attachments.js";
 import * as conversations from "./conversations.js";
+import { showsDetails } from "./details.js";
 import { button, byId, copyButton, element, update } from "./dom.js";
-import { sentence, waited } from "./format.js";
+import { percent, sentence, waited } from "./format.js";
 import { showGauge, tooLong } from "./gauge.js";
-import { isLost, others } from "./machine-choice.js";
+import { keptModel } from "./kept-model.js";
+import { isAlone, isLost, others } from "./machine-choice.js";
 import { markdown } from "./markdown.js";
-import { awaited, write } from "./reply.js";
+import { addVersion, showVersion } from "./versions.js";
 
 /**
  * @import { Conversation, Message } from "./conversations.js"
- * @import { Settings } from "./reply.js"
+ * @import { Settings } from "./prompt.js"
  */
 
 const list = byId("messages", HTMLElement);
@@ -23,17 +26,13 @@ const touch = matchMedia("(pointer: coarse)");
 
 /** The model may be computing on this machine, so drawing takes at most this share of the time. */
 const DRAWING_SHARE = 0.1;
-/** A phone may end a page without warning, so a growing answer is stored every few seconds. */
-const KEEP_SECONDS = 3;
+const UNSEEN = "This conversation is long, so the model no longer sees the messages above.";
 
 export class Chat {
   conversation = conversations.create();
-  /** @type {AbortController | undefined} */
-  #running;
-  /** When the running answer was asked for, or last grew. */
-  #newsAt = 0;
+
   #settings;
-  #onKept;
+
   #attachments = new Attachments(
     () => this.#settings()?.model,
     () => this.#showComposer(),
@@ -45,7 +44,7 @@ export class Chat {
    */
   constructor(settings, onKept) {
     this.#settings = settings;
-    this.#onKept = onKept;
+
     composer.addEventListener("submit", (event) => {
       event.preventDefault();
       if (this.#running) this.stop();
@@ -61,10 +60,18 @@ export class Chat {
       "keydown",
       ({ key }) => key === "Escape" && !document.querySelector("dialog[open]") && this.stop(),
     );
-    addEventListener("pagehide", () => this.stop());
-    // The system may discard a frozen tab without another word.
-    document.addEventListener("freeze", () => this.#running && conversations.keep(this.conversation));
+    const draw = throttled(() => this.#running && this.#showLast());
+    answerNews.addEventListener("growth", draw);
+    setInterval(draw, 1000);
+    answerNews.addEventListener("change", () => {
+      this.#showLast();
+      onKept();
+    });
     conversations.onChange((id) => id === this.conversation.id && this.reread());
+  }
+
+  get #running() {
+    return answerIn(this.conversation.id);
   }
 
   /** Shows the open conversation as it is stored now. */
@@ -77,18 +84,14 @@ export class Chat {
 
   /** @param {Conversation} conversation */
   open(conversation) {
-    this.stop();
-    this.conversation = conversation;
+    follow(conversation);
+    this.conversation = answerIn(conversation.id)?.conversation ?? conversation;
     list.replaceChildren();
     this.#showAll();
   }
 
   stop() {
-    if (!this.#running) return;
-    this.#running.abort();
-    this.#running = undefined;
-    this.#keep();
-    this.#showLast();
+    this.#running?.stop();
   }
 
   /** Shows what depends on the model's state. */
@@ -103,8 +106,9 @@ export class Chat {
     send.disabled = !this.#running && (!model || this.#attachments.isReading);
     const warning = tooLong(this.#attachments.files, model?.context_length ?? 0);
     update(byId("too-long", HTMLElement), warning ? [element("p", {}, warning)] : []);
+    list.classList.toggle("writing", Boolean(this.#running));
     list.classList.toggle("cannot-ask", !model || Boolean(this.#running));
-    showGauge([...this.conversation.messages, this.#draft()], model?.context_length);
+    showGauge([...this.conversation.messages, this.#draft()], this.#settings()?.window);
   }
 
   /** @returns {Message} */
@@ -115,47 +119,28 @@ export class Chat {
   #send() {
     if (this.#running || !(prompt.value.trim() || this.#attachments.files.length) || !this.#settings()) return;
     if (this.#attachments.isReading) return;
-    this.conversation.messages.push(this.#draft(), { role: "assistant", content: "" });
+    this.conversation.messages.push(this.#draft(), blank());
     prompt.value = "";
     this.#attachments.clear();
-    this.#answer("");
+    this.#answer();
+  }
+
+  /** Writes the last message, going on from its text. */
+  #answer() {
+    const settings = this.#settings();
+    if (settings) new Answer(this.conversation, settings).start();
+    else keep(this.conversation);
+    this.#showAll();
   }
 
   /**
-   * Writes the last message, going on from this text.
-   * @param {string} content
-   * @param {string} [thought]
+   * @param {number} index
+   * @param {Message[]} fresh ends with an empty answer
    */
-  async #answer(content, thought) {
-    const settings = this.#settings();
-    if (!settings) return;
-    const history = this.conversation.messages.slice(0, -1);
-    /** @type {Message} */
-    const reply = { role: "assistant", content, thought };
-    const before = this.conversation.messages.at(-1);
-    const running = new AbortController();
-    this.conversation.messages = [...history, reply];
-    this.#running = running;
-    this.#newsAt = Date.now();
-    this.#keep();
-    this.#showAll();
-    const draw = throttled(() => this.#running && this.#showLast());
-    let seconds = 0;
-    const clock = setInterval(() => {
-      if (this.#running !== running) return;
-      if (++seconds % KEEP_SECONDS === 0 && Date.now() - this.#newsAt < 1000 * KEEP_SECONDS)
-        conversations.keep(this.conversation);
-      draw();
-    }, 1000);
-    await write(history, reply, settings, running.signal, () => {
-      if (!awaited.has(reply)) this.#newsAt = Date.now();
-      draw();
-    });
-    clearInterval(clock);
-    // A retry that brought nothing must not cost the answer that was there.
-    if (this.#running === running && reply.error && !reply.content && before?.content)
-      Object.assign(reply, before, { error: reply.error });
-    if (this.#running === running) this.stop();
+  #replace(index, ...fresh) {
+    addVersion(this.conversation.messages, index, fresh);
+    list.replaceChildren();
+    this.#answer();
   }
 
   /** @param {number} index of a question, which is then asked again, or of an answer, which is only changed */
@@ -167,23 +152,21 @@ export class Chat {
     const close = () => this.#show(index);
     const accept = () => {
       if (!field.value.trim() && !message.files?.length) return field.focus();
-      message.content = field.value;
-      if (asks) {
-        messages.splice(index + 1, Infinity, { role: "assistant", content: "" });
-        list.replaceChildren();
-        this.#answer("");
-      } else {
-        Object.assign(message, { note: "Edited", complete: false, error: undefined, tokens: undefined });
-        this.#keep();
-        close();
-      }
+      if (asks) return this.#replace(index, { role: "user", content: field.value, files: message.files }, blank());
+      const { thought } = message;
+      addVersion(messages, index, [
+        { ...blank(), content: field.value, thought, note: "Edited" },
+        ...structuredClone(messages.slice(index + 1)),
+      ]);
+      keep(this.conversation);
+      close();
     };
     field.addEventListener("keydown", ({ key }) => key === "Escape" && close());
-    const later = asks && index + 2 < messages.length;
+
     const actions = element(
       "footer",
       { class: "actions" },
-      later ? element("small", {}, "All later messages will be replaced.") : "",
+      element("small", {}, "The earlier version is kept."),
       button(asks ? "Ask again" : "Save", accept, { class: "primary asks" }),
       button("Cancel", close),
     );
@@ -192,26 +175,58 @@ export class Chat {
     field.selectionStart = field.value.length;
   }
 
-  async #keep() {
-    const { conversation } = this;
-    const kept = conversations.keep(conversation);
-    this.#onKept();
-    const last = conversation.messages.at(-1);
-    if ((await kept) || !last) return;
-    last.error ??= "The browser did not store this conversation. Export it, and delete old ones or allow site data.";
-    if (conversation === this.conversation) this.#showLast();
+  /** @param {number} index */
+  #arrows(index) {
+    const { messages } = this.conversation;
+    const { versions = [], version = 0 } = messages[index];
+    /** @type {(sign: string, label: string, to: number) => HTMLElement} */
+    const arrow = (sign, label, to) => {
+      const turn = () => {
+        showVersion(messages, index, to);
+        while (list.children.length > index) list.lastChild?.remove();
+        for (const each of messages.keys()) this.#show(each);
+        keep(this.conversation);
+        /** @type {?HTMLElement} */ (list.children[index].querySelector(".versions :enabled"))?.focus();
+      };
+      return button(sign, turn, { "aria-label": label, ...((to < 0 || to > versions.length) && { disabled: "" }) });
+    };
+    const place = `${version + 1} / ${versions.length + 1}`;
+    return versions.length
+      ? [
+          element(
+            "span",
+            { class: "versions" },
+            arrow("‹", "Earlier version", version - 1),
+            place,
+            arrow("›", "Later version", version + 1),
+          ),
+        ]
+      : [];
+  }
+
+  #markUnseen() {
+    const unseen = this.conversation.messages.findLast((each) => each.tokens || each.unseen)?.unseen ?? 0;
+    for (const [index, article] of [...list.children].entries()) {
+      const mark = article.querySelector(":scope > .unseen");
+      if (index !== unseen - 1) mark?.remove();
+      else if (!mark) article.append(element("p", { class: "unseen" }, UNSEEN));
+    }
   }
 
   #showAll() {
     for (const index of this.conversation.messages.keys()) this.#show(index);
+    this.#markUnseen();
     this.#showComposer();
     scroller.scrollTop = scroller.scrollHeight;
     if (!touch.matches) prompt.focus();
   }
 
   #showLast() {
+    if (list.children.length !== this.conversation.messages.length || !list.lastElementChild?.matches(".assistant"))
+      return;
     const follows = scroller.scrollHeight - scroller.scrollTop - scroller.clientHeight < 40;
     this.#show(this.conversation.messages.length - 1);
+    this.#markUnseen();
     this.#showComposer();
     if (follows) scroller.scrollTop = scroller.scrollHeight;
   }
@@ -220,66 +235,86 @@ export class Chat {
   #show(index) {
     const message = this.conversation.messages[index];
     const edit = button("Edit", () => this.#edit(index), { class: "asks" });
-    if (list.children[index]?.matches(".editor")) list.children[index].replaceWith(frame(message, edit));
-    const article = list.children[index] ?? list.appendChild(frame(message, edit));
+    if (list.children[index]?.matches(".editor"))
+      list.children[index].replaceWith(frame(message, ...this.#arrows(index), edit));
+    const article = list.children[index] ?? list.appendChild(frame(message, ...this.#arrows(index), edit));
     if (message.role === "user") return;
     const last = index === this.conversation.messages.length - 1;
-    const busy = last && this.#running !== undefined;
+    const busy = last ? this.#running : undefined;
     const [thought, answer, footer] = article.children;
-    article.ariaBusy = String(busy);
+    article.ariaBusy = String(Boolean(busy));
     thought.toggleAttribute("hidden", !message.thought);
     update(thought, [
       element("summary", {}, busy && !message.content ? "Thinking …" : "Thoughts"),
       new Text(message.thought),
     ]);
     update(answer, markdown(message.content));
-    const waiting = busy ? whyWaiting(message, this.#newsAt, this.#settings()?.model) : "";
-    footer.replaceChildren(...(busy ? [element("small", {}, waiting)] : this.#footer(message, last, edit)));
+    if (busy) update(footer, [element("small", {}, whyWaiting(busy, this.#settings()?.model)), ...offerOfDevice(busy)]);
+    else footer.replaceChildren(...this.#footer(index, last, edit));
   }
 
   /**
-   * @param {Message} message
+   * @param {number} index
    * @param {boolean} last
    * @param {HTMLElement} edit
    */
-  *#footer({ content, thought, complete, note, error }, last, edit) {
+  *#footer(index, last, edit) {
+    const message = this.conversation.messages[index];
+    const { content, complete, note, error, tokens } = message;
+    const goOn = () => {
+      Object.assign(message, { note: undefined, error: undefined, tokens: undefined });
+      this.#answer();
+    };
     if (error) yield element("p", { class: "error" }, error);
-    if (note || !error) yield element("small", {}, note ?? "Stopped");
+    if (note || !error) yield element("small", tokens ? { class: "technical" } : {}, note ?? "Stopped");
+    yield* this.#arrows(index);
     if (content) yield* [copyButton(content), edit];
-    if (last) yield button("Retry", () => this.#answer(""), { class: "asks" });
-    if (last && !complete) yield button("Continue", () => this.#answer(content, thought), { class: "asks" });
+    if (last) yield button("Retry", () => this.#replace(index, blank()), { class: "asks" });
+    if (last && !complete) yield button("Continue", goOn, { class: "asks" });
   }
 }
 
+/** @returns {Message} */
+const blank = () => ({ role: "assistant", content: "" });
+
+/** @param {Answer} answer */
+function offerOfDevice({ takeover }) {
+  const kept = isAlone && !takeover.signal.aborted && keptModel();
+  return kept ? [button(`Let ${kept.id} answer on this device`, () => takeover.abort())] : [];
+}
+
 /**
- * @param {Message} reply
- * @param {number} since its last news
+ * @param {Answer} answer
  * @param {Settings["model"]} [model]
  */
-function whyWaiting(reply, since, model) {
-  if (reply.note) return `${reply.note} ${awaited.has(reply) ? `${awaited.get(reply)} …${waited(since)}` : ""}`;
-  if (isLost) return `${others().length ? "Looking for another machine" : "Waiting for Shoal"} …${waited(since)}`;
+function whyWaiting({ reply, awaited, newsAt: since }, model) {
+  if (reply.note) return `${reply.note} ${awaited && `${awaited} …${waited(since)}`}`;
+  if (isLost)
+    return `${others().length && !isAlone ? "Looking for another machine" : "Waiting for Shoal"} …${waited(since)}`;
   const hasBegun = reply.content || reply.thought;
-  const told = awaited.get(reply) || (hasBegun ? undefined : model?.reason);
-  if (told) return sentence(told);
+  const told = awaited || (hasBegun ? undefined : model?.reason);
+  if (told && showsDetails()) return sentence(told);
+  const mayLeave = reply.pending && waited(since) ? ". You can come back later." : "";
+  const [, read, all] = awaited.replaceAll(",", "").match(/(\d+) of (\d+) tokens/) ?? [];
+  if (read) return `Reading the conversation: ${percent(Number(read) / Number(all))}${mayLeave}`;
   if (hasBegun) return waited(since) && `Waiting for the next word …${waited(since)}`;
-  if (!model?.ready) return `Waiting for the model …${waited(since)}`;
+  if (!model?.ready) return `Waiting for the model …${waited(since)}${mayLeave}`;
   const beside = (model.requests ?? 0) > 1 ? ", in turn with other requests" : "";
-  return `Reading the conversation${beside} …${waited(since)}`;
+  return `Reading the conversation${beside} …${waited(since)}${mayLeave}`;
 }
 
 /**
  * @param {Message} message
- * @param {HTMLElement} edit
+ * @param {HTMLElement[]} actions of a question
  */
-function frame({ role, content, files = [] }, edit) {
+function frame({ role, content, files = [] }, ...actions) {
   if (role === "user") {
     const bubble = element("div", { dir: "auto" }, ...files.map(preview), content);
     return element(
       "article",
       { class: role, "aria-label": "You" },
       bubble,
-      element("footer", { class: "actions" }, edit),
+      element("footer", { class: "actions" }, ...actions),
     );
   }
   return element(

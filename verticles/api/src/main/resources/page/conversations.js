@@ -14,6 +14,10 @@ import { load, namesFrom, save } from "./storage.js";
  * @property {boolean} [complete] whether the model ended it by itself
  * @property {string} [note] how it was computed
  * @property {string} [error]
+ * @property {import("./kept-answer.js").Pending} [pending] while the swarm writes or keeps it
+ * @property {number} [unseen] how many of the oldest messages the model did not see
+ * @property {{messages: Message[]}[]} [versions] the others of this message, each with what followed it
+ * @property {number} [version] its own place among them
  *
  * @typedef {{id: string, changed: number, title?: string, messages: Message[]}} Conversation
  */
@@ -70,7 +74,7 @@ function learn(conversation) {
 export const onChange = (listener) => listeners.push(listener);
 
 /** @param {string} id */
-async function reread(id) {
+export async function reread(id) {
   const found = [parsed(load(id)) ?? [], await database.read(id).catch(() => [])].flat();
   if (!found.length && !unwritten.has(id)) known.delete(id);
   for (const each of found) learn(each);

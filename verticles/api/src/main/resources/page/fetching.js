@@ -6,6 +6,8 @@ import { amendCopy, copy, copyNews, inTurn, keptHash, noteLoss, onWanted, withPi
 import { meetTabs } from "./lobby.js";
 import { base, line, pause } from "./machine-choice.js";
 import { keepShell } from "./shell.js";
+import { anyOf } from "./signals.js";
+import { load, save } from "./storage.js";
 import { FILES, loadModel } from "./wllama.js";
 
 /**
@@ -18,6 +20,8 @@ import { FILES, loadModel } from "./wllama.js";
 /** How long the machine is spared while the first tab connects. */
 const MEETING_MILLIS = 3000;
 const FULL = "The browser has no room for the model. Free some storage on this device, and fetch it again.";
+const ENDED_IN_TRIAL =
+  "The page ended while it tried the model, which may be too large for this device. Keep a smaller one.";
 const STALLED = "The machines that are on do not give all of the model. Switch the others on, and fetch it again.";
 
 /** @type {{stop: AbortController, state: Copy["state"], swarm?: P2PSwarm} | undefined} */
@@ -96,7 +100,7 @@ async function download(swarm, signal, patience) {
     timer = window.setTimeout(() => stalled.abort(new Error(STALLED)), patience);
   }
   try {
-    const either = AbortSignal.any([signal, stalled.signal, line.signal]);
+    const either = anyOf(signal, stalled.signal, line.signal);
     either.throwIfAborted();
     grown();
     await swarm.downloadAll(grown, { signal: either });
@@ -122,17 +126,30 @@ const tryOut = (swarm, { model }) =>
   );
 
 /**
+ * iOS ends a tab that takes too much memory without a word, and the next visit must not try the same again.
+ * @type {typeof tryOut}
+ */
+function markedTrial(swarm, wanted) {
+  save("trial", "");
+  return tryOut(swarm, wanted).finally(() => save("trial", null));
+}
+
+/**
  * @param {Copy} wanted
  * @param {AbortSignal} signal
  */
 async function fetchAll(wanted, signal) {
+  if (load("trial") !== null) {
+    save("trial", null);
+    return amendCopy({ state: "stopped", trouble: ENDED_IN_TRIAL });
+  }
   try {
     await insist(signal, async (patience, onProgress) => {
       await inSwarm(wanted, signal, async (swarm, _, met) => {
         const { system } = await (await ask("api/show", signal, { model: wanted.model.id })).json();
         await Promise.all([keepEngine(), met]);
         const trouble = (await download(swarm.on("progress", onProgress), signal, patience))
-          ? await tryOut(swarm, wanted)
+          ? await markedTrial(swarm, wanted)
           : FULL;
         signal.throwIfAborted();
         if (trouble || !job) return amendCopy({ state: "stopped", trouble });

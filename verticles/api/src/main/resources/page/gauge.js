@@ -1,9 +1,15 @@
 // How much of the model's context the conversation and the draft take.
 
 import { fullText } from "./conversations.js";
+import { worded } from "./details.js";
 import { byId } from "./dom.js";
+import { percent } from "./format.js";
 
 const CHARACTERS_PER_TOKEN = 4;
+
+/** @param {import("./conversations.js").Message[]} messages */
+export const estimate = (messages) =>
+  Math.ceil(messages.reduce((sum, message) => sum + fullText(message).length, 0) / CHARACTERS_PER_TOKEN);
 
 /**
  * @param {import("./attachments.js").Attachment[]} files
@@ -15,7 +21,7 @@ export function tooLong(files, context) {
   const tokens = Math.ceil(texts.reduce((sum, { text = "" }) => sum + text.length, 0) / CHARACTERS_PER_TOKEN);
   if (!context || tokens <= context) return "";
   const counts = `about ${tokens.toLocaleString("en")} tokens, and it reads ${context.toLocaleString("en")}`;
-  return `${namesOf(texts)} too long for this model: ${counts}. ${SHORTEN}`;
+  return `${namesOf(texts)} too long for this model: ${worded(`it reads about ${percent(context / tokens)} of that`, counts)}. ${SHORTEN}`;
 }
 
 export const SHORTEN = "Choose some of its pages, or a model that reads more.";
@@ -30,12 +36,12 @@ export const namesOf = (files) => `${files.map(({ name }) => name).join(" and ")
  */
 export function showGauge(messages, context = 0) {
   const counted = messages.findLastIndex(({ tokens }) => tokens);
-  const rest = messages.slice(counted + 1).reduce((sum, message) => sum + fullText(message).length, 0);
-  const value = (messages[counted]?.tokens ?? 0) + Math.ceil(rest / CHARACTERS_PER_TOKEN);
+  const rest = estimate(messages.slice(counted + 1));
+  const value = (messages[counted]?.tokens ?? 0) + rest;
   const gauge = byId("gauge", HTMLElement);
   const [meter, text] = gauge.children;
   gauge.hidden = !context || !value;
-  gauge.classList.toggle("error", value > 0.9 * context);
+
   Object.assign(meter, { max: context || 1, value });
   text.textContent = `${rest ? "about " : ""}${value.toLocaleString("en")} of ${context.toLocaleString("en")} tokens`;
 }

@@ -2,19 +2,25 @@
 
 import { deviceName } from "./device.js";
 import { byId } from "./dom.js";
+import { entrancePath, SPENT } from "./link.js";
+import { load, save } from "./storage.js";
+
+/** @import { Entrance } from "./link.js" */
 
 const PROBE_MILLIS = 4000;
 const PAUSE_MILLIS = 1500;
+/** A device that has the certificate finds that out in this time, and is spared the choice. */
+const GLANCE_MILLIS = 400;
 
 const status = byId("status", HTMLElement);
-const fragment = () => location.hash.replace(/^#/, "#join=");
+const ticket = location.hash.slice(1);
 const pause = () => new Promise((resolve) => setTimeout(resolve, PAUSE_MILLIS));
 
-/** @returns {Promise<{secure: ?string, fingerprint: ?string}>} */
+/** @returns {Promise<Entrance>} */
 async function entrance() {
   for (;;) {
     try {
-      const answer = await fetch("v1/shoal/entrance", { signal: AbortSignal.timeout(2 * PROBE_MILLIS) });
+      const answer = await fetch(entrancePath(ticket), { signal: AbortSignal.timeout(2 * PROBE_MILLIS) });
       if (answer.ok) return await answer.json();
       if (answer.status < 500) return { secure: null, fingerprint: null };
     } catch {
@@ -31,8 +37,21 @@ const works = (origin) =>
     () => false,
   );
 
-/** @param {string} secure */
-function showSteps(secure) {
+/**
+ * @param {string} secure
+ * @param {?string} fingerprint null where the certificate is one that all devices know
+ */
+function showSteps(secure, fingerprint) {
+  byId("choices", HTMLElement).hidden = true;
+  Object.assign(byId("back", HTMLElement), {
+    hidden: false,
+    onclick: () => (ticket ? location.reload() : location.replace("./")),
+  });
+  if (!fingerprint)
+    return tell(
+      `This device cannot reach ${secure} yet. If that needs a VPN, switch it on. This page goes on by itself.`,
+    );
+  tell("This page goes on by itself once the certificate is installed.");
   const isDesktopFirefox = /Firefox/.test(navigator.userAgent) && !/Android/.test(navigator.userAgent);
   const kind = isDesktopFirefox ? "Firefox" : deviceName().split(" ")[0];
   const own = document.querySelector(`[data-for~="${kind}"]`);
@@ -42,23 +61,68 @@ function showSteps(secure) {
   byId("steps", HTMLElement).hidden = false;
 }
 
-const plain = byId("plain", HTMLAnchorElement);
-const pointPlain = () => plain.setAttribute("href", `./${fragment()}`);
-addEventListener("hashchange", pointPlain);
-pointPlain();
+/** @param {string} text */
+const tell = (text) => status.replaceChildren(text);
 
-const { secure, fingerprint } = await entrance();
-if (secure && !(await works(secure))) {
-  if (fingerprint) showSteps(secure);
-  status.textContent = fingerprint
-    ? "This page goes on by itself once the certificate is installed."
-    : `This device cannot reach ${secure} yet. If that needs a VPN, switch it on. This page goes on by itself.`;
-  byId("unencrypted", HTMLElement).hidden = false;
-  do await pause();
-  while (!(await works(secure)));
+/** @param {string} secure */
+async function untilEncrypted(secure) {
+  while (!(await works(secure))) await pause();
 }
-if (secure || location.protocol === "https:") location.replace(`${secure ?? "."}/${fragment()}`);
-else {
-  status.textContent = "This swarm offers no encrypted connection.";
-  byId("unencrypted", HTMLElement).hidden = false;
+
+/** @param {Entrance} entrance */
+async function join({ secure, fingerprint }) {
+  if (!secure && location.protocol === "https:") return location.replace(`./#join=${ticket}`);
+  const plain = byId("plain", HTMLAnchorElement);
+  const encrypt = byId("encrypt", HTMLElement);
+  plain.href = `./#join=${ticket}`;
+  // This tap shows that a person is here, so the chat need not ask again.
+  plain.addEventListener("click", () => save("tapped", ticket, "sessionStorage"));
+  if (secure) {
+    const encrypted = untilEncrypted(secure).then(() => location.replace(`${secure}/#join=${ticket}`));
+    encrypt.addEventListener("click", () => showSteps(secure, fingerprint));
+    await Promise.race([encrypted, new Promise((resolve) => setTimeout(resolve, GLANCE_MILLIS))]);
+  }
+  tell("");
+  byId("encryption", HTMLElement).hidden = !secure;
+  byId("choices", HTMLElement).hidden = false;
 }
+
+/** @param {Entrance} entrance */
+async function encryptLater({ secure, fingerprint }) {
+  if (!secure) return tell("Shoal offers no encrypted connection here. Ask whoever runs it.");
+  const move = byId("move", HTMLElement);
+  const { moveTo } = await import("./move.js");
+  showSteps(secure, fingerprint);
+  await untilEncrypted(secure);
+  tell("This device can encrypt now.");
+  byId("steps", HTMLElement).hidden = true;
+  move.hidden = false;
+  move.addEventListener("click", () =>
+    moveTo(secure).then(
+      () => {
+        save("moved", secure);
+        location.replace(secure);
+      },
+      ({ message }) => tell(message),
+    ),
+  );
+}
+
+async function begin() {
+  if (location.search === "?move") {
+    await (await import("./move.js")).receive();
+    return location.replace("./");
+  }
+  const found = await entrance();
+  const hasJoined = load("key") !== null;
+  if (!ticket)
+    return hasJoined ? encryptLater(found) : tell("That link is cut short. Copy it whole, with the part behind #.");
+  if (found.link_is_open !== false) return join(found);
+  // Who has joined comes back by the same link.
+  if (hasJoined) return location.replace("./");
+  tell(SPENT);
+  if (found.secure && (await works(found.secure))) location.replace(`${found.secure}/#join=${ticket}`);
+}
+
+addEventListener("hashchange", () => location.reload());
+begin().catch(({ message }) => tell(message));

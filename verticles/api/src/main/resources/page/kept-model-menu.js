@@ -45,10 +45,10 @@ const fitting = () =>
     .sort((a, b) => sizeOf(a) - sizeOf(b));
 
 function whyNot() {
-  if (!isSecureContext) return "A browser keeps a model only at the swarm's encrypted address, or on localhost.";
+  if (!isSecureContext) return "Encrypt your chats first. A browser keeps a model only then.";
   const parts = [navigator.serviceWorker, navigator.locks, navigator.storage?.getDirectory, globalThis.WebAssembly];
   if (!parts.every(Boolean)) return "This browser cannot keep a model. Update it, or leave its private mode.";
-  if (!fitting().length) return `This device holds a model of up to ${bytes(room())}, and the swarm has none so small.`;
+  if (!fitting().length) return `This device holds a model of up to ${bytes(room())}, and there is none so small.`;
   return "";
 }
 

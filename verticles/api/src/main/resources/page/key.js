@@ -16,7 +16,7 @@ export const keyNews = new EventTarget();
 export const isPersonal = () => /^shoal-[a-z\d]{32}$/i.test(key);
 
 /**
- * A secret leaves the address bar at once, and stays with the tab.
+ * A secret stays with the tab. A link also stays in the address bar until it is used, since "Open in browser" takes only that along.
  * @param {string} field of the fragment
  * @param {string} name in the tab's storage
  */
@@ -29,7 +29,7 @@ export function takeFromAddress(field, name) {
   });
   const given = location.hash.match(`^#${field}=(.+)`)?.[1];
   if (!given) return load(name, "sessionStorage");
-  history.replaceState(null, "", location.pathname);
+  if (field !== "join") history.replaceState(null, "", location.pathname);
   save(name, given, "sessionStorage");
   return given;
 }

@@ -3,12 +3,14 @@
 import { ask, events, lookUp, reasonOf } from "./api.js";
 import { button, byId, element, update } from "./dom.js";
 import { bytes, dotted, percent, sentence } from "./format.js";
+import { proof } from "./key.js";
 import { mayChange, models, store } from "./models.js";
 import { me } from "./person.js";
 
 /**
  * @import { Disk, Stored } from "./models.js"
- * @typedef {{name: string, size: number, licence: string, fits?: boolean, fit?: string, speed?: string, embeds?: boolean}} Offer
+ * @typedef {{name: string, size: number, licence: string, fits?: boolean, fit?: string, speed?: string, embeds?: boolean, capabilities?: string[]}} Offer
+ * @typedef {{name: string, size: number, purpose: string, good_for: string, facts: string}} Pick
  * @typedef {{status?: string, completed?: number, total?: number}} Progress
  */
 
@@ -24,6 +26,8 @@ const opener = byId("open-models", HTMLElement);
 export class Library {
   /** @type {Offer[]} */
   #catalogue = [];
+  /** @type {Pick[]} */
+  #picks = [];
   /** @type {Map<string, Progress>} The pulls that this tab began. The swarm's list tells of the others. */
   #pulls = new Map();
   #refresh;
@@ -35,7 +39,7 @@ export class Library {
     field.addEventListener("input", () => this.show());
     form.addEventListener("submit", (event) => {
       event.preventDefault();
-      this.#pull(field.value.trim());
+      this.#pull(field.value.trim().replace(/^"(.*)"$/, "$1")); // Windows copies a path in quotes.
     });
   }
 
@@ -53,7 +57,12 @@ export class Library {
       update(list.children[i] ?? list.appendChild(element("li")), this.#row(name));
     while (list.children.length > names.length) list.lastChild?.remove();
     const typed = field.value.trim().toLowerCase();
-    const offers = this.#catalogue.filter(({ name }) => name.includes(typed) && !names.includes(name));
+    const offers = this.#catalogue.filter(
+      ({ name, capabilities = [] }) =>
+        typed.split(/\s+/).every((word) => name.includes(word) || capabilities.includes(word)) && !names.includes(name),
+    );
+    byId("own-files", HTMLElement).hidden = !proof;
+    update(byId("picks", HTMLElement), typed ? [] : this.#picks.map((pick) => this.#recommendation(pick)));
     update(
       byId("catalogue", HTMLElement),
       offers.map((offer) => this.#suggestion(offer)),
@@ -68,7 +77,8 @@ export class Library {
     status.textContent = this.#catalogue.length ? "" : "Finding out which models fit on these machines …";
     lookUp("v1/shoal/catalogue", SURVEY_MILLIS).then(
       (found) => {
-        const offers = /** @type {{models: Offer[]} | undefined} */ (found)?.models ?? [];
+        const { models: offers = [], picks = [] } = /** @type {{models?: Offer[], picks?: Pick[]}} */ (found ?? {});
+        this.#picks = picks;
         // Those that fit come first already. The smallest of them cannot chat, which is what this page is for.
         const leads = (/** @type {Offer} */ { fits, embeds }) => Number(Boolean(fits && !embeds));
         this.#catalogue = offers.toSorted((a, b) => leads(b) - leads(a));
@@ -79,15 +89,27 @@ export class Library {
     );
   }
 
-  /** @param {Offer} offer */
-  #suggestion({ name, size, licence, fits, fit, speed, embeds }) {
-    const choice = button(name, () => {
+  /** @param {string} name */
+  #choice(name, label = name) {
+    return button(label, () => {
       field.value = name;
       field.focus();
       this.show();
     });
+  }
+
+  /** @param {Pick} pick */
+  #recommendation({ name, purpose, good_for, facts }) {
+    const choice = this.#choice(name, `${purpose}: ${name}`);
+    choice.append(element("small", {}, good_for), element("small", {}, facts));
+    return element("li", {}, choice);
+  }
+
+  /** @param {Offer} offer */
+  #suggestion({ name, size, licence, fits, fit, speed, embeds, capabilities = [] }) {
+    const choice = this.#choice(name);
     choice.append(
-      element("small", {}, dotted(bytes(size), licence)),
+      element("small", {}, dotted(bytes(size), licence, ...capabilities)),
       element("small", { "data-fits": String(fits) }, dotted(fit, speed, embeds && "for search, not for chat")),
     );
     return element("li", {}, choice);
@@ -103,13 +125,14 @@ export class Library {
     const facts = element("div");
     if (pull) facts.append(...progress(pull));
     else if (stored) {
-      const kinds = model?.capabilities.filter((each) => !["completion", "tools"].includes(each)) ?? [];
+      const kinds = model?.trained_for?.filter((each) => !["completion", "insert"].includes(each)) ?? [];
       const reason = stored.reason || model?.reason;
       const lines = [
         dotted(
           stored.state === "ready" ? model?.state : stored.state,
           stored.size && bytes(stored.size),
           model?.meta?.quantization.split("/")[0],
+          model?.context_length && `context ${model.context_length.toLocaleString("en")}`,
           ...kinds,
         ),
         reason ? sentence(reason) : stored.missing.length ? `Switch on ${stored.missing.join(", ")}.` : "",
@@ -191,7 +214,7 @@ function onDisk({ machine, online, bytes: written, source_bytes, linked_bytes })
   const taken = dotted(
     written && bytes(written),
     source_bytes && `${bytes(source_bytes)} of safetensors`,
-    linked_bytes && `${bytes(linked_bytes)} in your own files`,
+    linked_bytes && `${bytes(linked_bytes)} in that machine's own files`,
   );
   return taken && `on ${machine}${online ? "" : " (off)"}: ${taken}`;
 }

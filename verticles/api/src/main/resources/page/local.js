@@ -4,7 +4,7 @@ import { copy, copyNews, inTurn, keptModel, noteLoss, wantPieces, withPieces } f
 import { useShell } from "./shell.js";
 import { loadModel } from "./wllama.js";
 
-/** @import { Chunk } from "./reply.js" */
+/** @import { Chunk } from "./kept-answer.js" */
 
 const TURN_MILLIS = 15_000;
 /** The model takes much of a phone's memory, so it is unloaded after this rest. */
@@ -40,7 +40,7 @@ function explain({ name, message }) {
   if (name === "TimeoutError") return "Another tab has the kept model open. Close that tab, and press Continue.";
   if (!/context size/.test(message))
     return `This device could not run the kept model (${message}). Close other apps, and press Continue.`;
-  return `This conversation is too long for this device, which reads ${keptModel()?.context_length} tokens. Start a new chat.`;
+  return "This conversation is too long for this device. Start a new chat.";
 }
 
 /**

@@ -1,12 +1,15 @@
 // Connects the page's parts.
 
 import { announceTo } from "./announce.js";
+import { followPending, pendingIn } from "./answers.js";
 import { Chat } from "./chat.js";
 import * as conversations from "./conversations.js";
+import { showsDetails } from "./details.js";
 import { button, byId, element, update } from "./dom.js";
 import { follow } from "./feed.js";
 import { keepEngine } from "./fetching.js";
 import { sentence } from "./format.js";
+import { releaseLeftOver } from "./kept-answer.js";
 import { copy, copyNews, keptModel } from "./kept-model.js";
 import { followKeeping, showKeeping } from "./kept-model-menu.js";
 import { Library } from "./library.js";
@@ -15,7 +18,7 @@ import { followMembers } from "./members.js";
 import { Menu } from "./menu.js";
 import { chosenModel, followModels, NOT_LOADED, store } from "./models.js";
 import { followPeople } from "./people.js";
-import { askForKey, followPerson, keyProblem } from "./person.js";
+import { askForKey, followPerson, isJoining, keyProblem } from "./person.js";
 import { currentSettings, restoreSettings } from "./settings.js";
 import { keepShell } from "./shell.js";
 import { load, save } from "./storage.js";
@@ -26,9 +29,11 @@ const UNREACHABLE = {
   message: "Shoal does not answer",
   remedy: "Start it again, or check the network. This page reconnects by itself.",
 };
+const UNABLE = { message: "Shoal cannot answer now", remedy: "If this lasts, ask whoever runs it." };
 const SEARCHING = {
   message: "The machine that this page asked does not answer",
-  remedy: "Looking for another one. If this lasts, check the network, or ask whoever runs Shoal.",
+  remedy:
+    "Looking for another one. If this lasts, check the network, or ask whoever runs Shoal whether you need a new link.",
 };
 
 /** A model that is loading is not ready, which is worth a warning only if it lasts. */
@@ -77,7 +82,9 @@ function showFeed(swarm) {
   fileInFeed = swarm?.model;
   if (rests || !swarm?.problem) untroubledAt = Date.now();
   const isLoading = store && model?.state !== "loaded" && Date.now() - untroubledAt < LOADING_MILLIS;
-  showProblem(swarm ? (rests || isLoading ? null : swarm.problem) : absence());
+  showProblem(
+    swarm ? (rests || isLoading ? null : swarm.problem && (showsDetails() ? swarm.problem : UNABLE)) : absence(),
+  );
   if (rests) showNoPipeline(model);
   else showSwarm(swarm);
   announceTo(model && !rests && swarm?.stages.some(({ experts }) => experts) ? model.id : "");
@@ -87,7 +94,10 @@ function showFeed(swarm) {
 function absence() {
   const kept = isAlone && keptModel();
   if (kept)
-    return { message: "No machine can be reached", remedy: `This device answers with ${kept.id} until one is back.` };
+    return {
+      message: "No machine can be reached",
+      remedy: `This device answers new questions with ${kept.id} until one is back.`,
+    };
   if (isAlone && copy?.trouble) return { message: UNREACHABLE.message, remedy: copy.trouble };
   return others().length ? SEARCHING : UNREACHABLE;
 }
@@ -95,9 +105,12 @@ function absence() {
 /** @param {import("./feed.js").Problem | null} ofSwarm a refused key comes first, since it hides the swarm */
 function showProblem(ofSwarm) {
   const ofKey = keyProblem();
-  const problem = ofKey ?? ofSwarm;
+  const problem = isJoining() ? null : (ofKey ?? ofSwarm);
   const shown = problem ? [element("b", {}, sentence(problem.message)), new Text(` ${problem.remedy} `)] : [];
-  update(byId("problem", HTMLElement), ofKey ? [...shown, button("Enter a link or key", () => askForKey())] : shown);
+  update(
+    byId("problem", HTMLElement),
+    ofKey && problem ? [...shown, button("Enter a link or key", () => askForKey())] : shown,
+  );
 }
 
 /** Lets the page open while its machine is off, and a kept model answer. */
@@ -133,7 +146,10 @@ const wanted = location.hash.slice(1);
 conversations.loaded.then(() => {
   byId("menu-status", HTMLElement).replaceChildren();
   // The user may have been quicker than the browser's storage.
-  if (!chat.conversation.messages.length) chat.open(conversations.find(wanted) ?? chat.conversation);
+  if (!chat.conversation.messages.length)
+    chat.open(conversations.find(wanted || (conversations.all().find(pendingIn)?.id ?? "")) ?? chat.conversation);
+  followPending();
+  releaseLeftOver();
   menu.show();
 });
 if (document.readyState === "complete") keepFiles();

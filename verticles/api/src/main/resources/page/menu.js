@@ -1,5 +1,6 @@
 // The list of conversations: search, rename, export, import and delete.
 
+import { answerIn, drop, pendingIn } from "./answers.js";
 import { exportAll, exportOne, importAll } from "./backup.js";
 import * as conversations from "./conversations.js";
 import { button, byId, element, update } from "./dom.js";
@@ -58,20 +59,25 @@ export class Menu {
     byId("not-found", HTMLElement).hidden = !words || found.length > 0;
     update(
       byId("conversations", HTMLElement),
-      found.map((each) => this.#entry(each.id, conversations.titleOf(each))),
+      found.map((each) =>
+        this.#entry(each.id, conversations.titleOf(each), Boolean(answerIn(each.id) ?? pendingIn(each))),
+      ),
     );
     const { id, messages } = this.#chat.conversation;
-    history.replaceState(null, "", messages.length ? `#${id}` : location.pathname);
+    if (!location.hash.startsWith("#join="))
+      history.replaceState(null, "", messages.length ? `#${id}` : location.pathname);
   }
 
   /**
    * @param {string} id
    * @param {string} title
+   * @param {boolean} isAnswering
    */
-  #entry(id, title) {
+  #entry(id, title, isAnswering) {
     const isOpen = id === this.#chat.conversation.id;
     const remove = async () => {
       if (!confirm(`Delete "${title}"?`)) return;
+      drop(id);
       if (isOpen) this.#open("");
       await conversations.remove(id);
       this.show();
@@ -87,6 +93,7 @@ export class Menu {
       { "data-id": id },
       button(title, () => this.#open(id), { "aria-current": String(isOpen) }),
       button("×", remove, { "aria-label": `Delete ${title}` }),
+      isAnswering && !isOpen ? element("small", {}, "is being answered …") : "",
       isOpen
         ? element(
             "small",

@@ -1,17 +1,18 @@
 // The swarm's models, and the picker that chooses one.
 
 import { lookUp, reasonOf, repeat } from "./api.js";
+import { worded } from "./details.js";
 import { byId, element, update } from "./dom.js";
 import { copyNews, keptModel } from "./kept-model.js";
 import { refusal } from "./key.js";
 import { isAlone, wayNews } from "./machine-choice.js";
 import { me } from "./person.js";
-import { chats } from "./reply.js";
+import { chats } from "./prompt.js";
 import { load, save } from "./storage.js";
 
 /**
  * @typedef {{size: number, quantization: string, digest: string}} Meta
- * @typedef {{id: string, ready: boolean, capabilities: string[], context_length?: number, meta?: Meta}} Card
+ * @typedef {{id: string, ready: boolean, capabilities: string[], trained_for?: string[], context_length?: number, num_ctx?: number, meta?: Meta}} Card
  * @typedef {{name: string, state: string, reason?: string, requests: number}} Load
  * @typedef {Card & {file: string, state: string, reason?: string, requests?: number, takesRequests: boolean}} Model
  * @typedef {{machine: string, online: boolean, bytes: number, source_bytes: number, linked_bytes: number}} Disk
@@ -31,7 +32,7 @@ export let models = [];
 export let store;
 let wanted = load("model") ?? "";
 /** Why the list of models is not known; empty once it is. */
-let unlisted = "Asking the swarm for its models …";
+let unlisted = "Asking for the models …";
 
 export const mayChange = () => Boolean(store?.may_change && me?.may_manage);
 
@@ -126,15 +127,16 @@ function show() {
 
 /** @param {Model | undefined} model */
 function hint(model) {
-  if (refusal) return "Join the swarm with a link or a key first.";
+  if (refusal) return "Join with your link first.";
   if (!model && unlisted) return unlisted;
   if (!model && !store && !models.length) return "No model is known yet.";
   if (!model)
     return models.length
       ? "No model here writes text."
-      : `This swarm has no model yet.${me?.may_manage === false ? " Ask whoever runs Shoal to get one." : ""}`;
+      : `There is no model yet.${me?.may_manage === false ? " Ask whoever runs Shoal to get one." : ""}`;
   const name = model.id;
   if (!model.takesRequests) return `${name} is not ready yet.`;
-  if (!chats(model)) return `${name} has no chat template, so it continues your text. Try "Once upon a time".`;
+  if (!chats(model))
+    return `${name} ${worded("does not chat", "has no chat template")}, so it continues your text. Try "Once upon a time".`;
   return `${name} ${model.state === NOT_LOADED ? "loads when you ask" : "answers"}. Conversations are kept in this browser.`;
 }

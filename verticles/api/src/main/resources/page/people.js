@@ -54,13 +54,25 @@ function row({ name, may_manage, daily_tokens, tokens_this_week, devices }, refr
     daily_tokens && `at most ${daily_tokens.toLocaleString("en")} a day`,
     may_manage && "manages models",
   );
-  const lines = devices.map((each) =>
+  const path = `v1/shoal/people/${encodeURIComponent(name)}`;
+  /** @param {string} device */
+  const lockOut = (device) =>
+    confirm(`Lock out ${name}'s ${device}? Their other devices go on working.`) &&
+    attempt(`Locking out ${device} …`, () =>
+      ask(`${path}?device=${encodeURIComponent(device)}`, undefined, undefined, "DELETE"),
+    ).then(refresh);
+  const lines = devices.map((each) => [
     dotted(each.name, each.last_seen ? `seen ${ago(each.last_seen)}` : "not seen yet"),
-  );
+    button("Lock out", () => lockOut(each.name), { "aria-label": `Lock out ${each.name} of ${name}` }),
+  ]);
+  const change = () =>
+    askForRights(name, daily_tokens, may_manage, (rights) =>
+      attempt("Saving …", () => ask(path, undefined, rights)).then(refresh),
+    );
   const remove = () =>
     confirm(`Remove ${name}? Their keys stop working on all machines.`) &&
     attempt(`Removing ${name} …`, async () => {
-      await ask(`v1/shoal/people/${encodeURIComponent(name)}`, undefined, undefined, "DELETE");
+      await ask(path, undefined, undefined, "DELETE");
       result.replaceChildren();
       form.hidden = false;
     }).then(refresh);
@@ -71,12 +83,13 @@ function row({ name, may_manage, daily_tokens, tokens_this_week, devices }, refr
     element(
       "div",
       {},
-      ...[facts, ...(lines.length ? lines : ["no device yet"])].map((line) => element("small", {}, line)),
+      ...[[facts], ...(lines.length ? lines : [["no device yet"]])].map((line) => element("small", {}, ...line)),
     ),
     element(
       "div",
       { class: "actions" },
       button("Add a device", () => makeLink(name, may_manage), { "aria-label": `Add a device for ${name}` }),
+      button("Limit and rights", change, { "aria-label": `Limit and rights of ${name}` }),
       button("Remove", remove, { "aria-label": `Remove ${name}` }),
     ),
   );
@@ -93,13 +106,32 @@ function makeLink(name, may_manage) {
   });
 }
 
+/**
+ * @param {string} name
+ * @param {number} dailyTokens
+ * @param {boolean} mayManage
+ * @param {(rights: object) => void} save
+ */
+function askForRights(name, dailyTokens, mayManage, save) {
+  const dialog = byId("rights-dialog", HTMLDialogElement);
+  const limit = Object.assign(byId("rights-limit", HTMLInputElement), { value: String(dailyTokens || "") });
+  const right = Object.assign(byId("rights-manages", HTMLInputElement), { checked: mayManage });
+  byId("rights-title", HTMLElement).textContent = name;
+  byId("rights-form", HTMLFormElement).onsubmit = (event) => {
+    event.preventDefault();
+    dialog.close();
+    save({ daily_tokens: Number(limit.value), may_manage: right.checked });
+  };
+  dialog.showModal();
+}
+
 /** @param {Link} made */
 function showLink({ name, link, qr, local_only, fingerprint, trouble }) {
   const copy = copyButton(link);
   form.hidden = true;
   result.replaceChildren(
     qrCode(qr, `The link for ${name} as a QR code`),
-    element("p", {}, `Let ${name} scan this, or send the link:`),
+    element("p", {}, `Let ${name} scan this with the Camera app, or send the link:`),
     element("div", { class: "row" }, element("code", {}, link), copy),
     element("small", {}, "It admits one device within 24 hours, in your local network."),
     fingerprint ? element("small", {}, "The certificate's fingerprint: ", element("code", {}, fingerprint)) : "",
@@ -115,7 +147,7 @@ function showLink({ name, link, qr, local_only, fingerprint, trouble }) {
 
 /**
  * @param {string} meanwhile
- * @param {() => Promise<void>} action
+ * @param {() => Promise<unknown>} action
  */
 async function attempt(meanwhile, action) {
   Object.assign(status, { className: "", textContent: meanwhile });

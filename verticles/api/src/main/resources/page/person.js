@@ -1,12 +1,14 @@
 // Who uses this device: joining by a link, typing a key, and what the swarm lets that person do.
 
 import { lookUp, Refusal, reasonOf, repeat, request } from "./api.js";
+import { offerDetails, worded } from "./details.js";
 import { deviceName, isHomeScreenApp } from "./device.js";
 import { byId, copyButton } from "./dom.js";
-import { dotted, sentence } from "./format.js";
+import { dotted, percent, sentence } from "./format.js";
 import { isPersonal, key, keyNews, refusal, refuse, takeFromAddress, useKey } from "./key.js";
+import { entrancePath, SPENT } from "./link.js";
 import { check, pause, remember } from "./machine-choice.js";
-import { save } from "./storage.js";
+import { load, save } from "./storage.js";
 
 /** @typedef {{name: ?string, may_manage: boolean, daily_tokens: number, tokens_today: number}} Me */
 
@@ -29,11 +31,13 @@ let isTyped = false;
 export function keyProblem() {
   if (!refusal) return undefined;
   if (refusal instanceof Refusal && refusal.status === 429) return { message: refusal.message, remedy: "" };
-  if (!key) return { message: "This device has not joined the swarm", remedy: "Ask whoever runs Shoal for a link." };
+  if (!key) return { message: "This device has not joined yet", remedy: "Ask whoever runs Shoal for a link." };
   return isPersonal() && !isTyped
     ? { message: "This device's key no longer works", remedy: `${NEW_LINK} Your conversations stay here.` }
     : { message: "That key was refused", remedy: "Copy it again, or ask whoever runs Shoal for a link." };
 }
+
+export const isJoining = () => joinDialog.open;
 
 /** @param {string} trouble */
 export function askForKey(trouble = "") {
@@ -47,6 +51,7 @@ export function followPerson(onChange) {
     const before = me?.may_manage;
     me = (await lookUp("v1/shoal/me")) ?? { name: null, may_manage: true, daily_tokens: 0, tokens_today: 0 };
     isTyped = false;
+    offerDetails(Boolean(me?.may_manage));
     show();
     if (me?.may_manage !== before) onChange();
     /** @type {{origins: string[], members?: string[]} | undefined} */
@@ -71,7 +76,11 @@ export function followPerson(onChange) {
     event.preventDefault();
     join();
   });
-  joinDialog.addEventListener("close", () => save("ticket", null, "sessionStorage"));
+  joinDialog.addEventListener("close", () => {
+    save("ticket", null, "sessionStorage");
+    if (location.hash.startsWith("#join=")) history.replaceState(null, "", location.pathname);
+    onChange();
+  });
   byId("forget-key", HTMLElement).addEventListener(
     "click",
     () => confirm("Forget this device's key? You will need a new link. Your conversations stay.") && useKey(""),
@@ -80,14 +89,29 @@ export function followPerson(onChange) {
   device.value = deviceName();
   // Only a tap uses the link: a messenger's preview may run this script too.
   if (ticket) joinDialog.showModal();
+  if (ticket && load("tapped", "sessionStorage") === ticket) join();
+  else if (ticket)
+    request(entrancePath(ticket), "").then(
+      async (answer) => (await answer.json()).link_is_open === false && goOnWithoutLink(),
+      console.warn,
+    );
+  // Its chats have moved to the encrypted address. If that fails, the old ones are still here.
+  const secure = ticket ? null : load("moved");
+  if (secure) fetch(secure, { method: "HEAD", mode: "no-cors" }).then(() => location.replace(secure), console.warn);
 }
 
 function show() {
   const count = (/** @type {number} */ tokens) => tokens.toLocaleString("en");
   byId("me", HTMLElement).textContent = dotted(
     me?.name,
-    me?.daily_tokens && `${count(me.tokens_today)} of ${count(me.daily_tokens)} tokens today`,
+    me?.daily_tokens &&
+      worded(
+        `${percent(Math.min(1, me.tokens_today / me.daily_tokens))} of today's allowance used`,
+        `${count(me.tokens_today)} of ${count(me.daily_tokens)} tokens today`,
+      ),
   );
+  byId("encrypt", HTMLElement).hidden = !isPersonal() || isSecureContext;
+  byId("come-back", HTMLElement).hidden = !isPersonal() || isHomeScreenApp();
   byId("this-device", HTMLElement).hidden = !isPersonal();
   const holder = byId("copy-key", HTMLElement);
   if (!holder.firstChild) holder.append(copyButton(() => key, "Copy this device's key"));
@@ -113,7 +137,7 @@ async function join() {
   const button = byId("join", HTMLButtonElement);
   const status = byId("join-status", HTMLElement);
   button.disabled = true;
-  Object.assign(status, { className: "", textContent: "Asking the swarm for a key …" });
+  Object.assign(status, { className: "", textContent: "Joining …" });
   try {
     const body = { ticket, device: device.value.trim() || deviceName() };
     const given = (await (await request("v1/shoal/keys", "", undefined, body)).json()).key;
@@ -145,5 +169,5 @@ async function goOnWithoutLink() {
   byId("join-status", HTMLElement).textContent = "";
   joinDialog.close();
   if (holds) refuse(undefined);
-  else askForKey(`This link has been used, or is older than a day. ${NEW_LINK}`);
+  else askForKey(SPENT);
 }

@@ -146,8 +146,16 @@ public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<L
         return withSecret(ticket).filter(link -> link.linkUntil() > nowSeconds);
     }
 
+    /** @param ticket its hash, which admits nobody */
+    public boolean isOpenLink(Hash256 ticket, long nowSeconds) {
+        return withHash(ticket).filter(link -> link.linkUntil() > nowSeconds).isPresent();
+    }
+
     private Optional<Device> withSecret(String secret) {
-        Hash256 hash = Secrets.hash(secret);
+        return withHash(Secrets.hash(secret));
+    }
+
+    private Optional<Device> withHash(Hash256 hash) {
         return devices.values().stream()
                 .filter(device -> device.hash().equals(hash) && persons.containsKey(device.person()))
                 .findFirst();

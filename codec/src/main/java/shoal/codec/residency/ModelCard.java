@@ -43,4 +43,12 @@ public record ModelCard(String file, boolean ready, boolean accepting, ModelFact
     public boolean sees() {
         return facts.capabilities().contains("vision");
     }
+
+    /** Its capabilities as users are shown them. Any chat model takes tools, but only one that was trained for them has them in its template. */
+    public List<String> trainedFor() {
+        String template = facts.chatTemplate();
+        return facts.capabilities().stream()
+                .filter(each -> !each.equals("tools") || template.isEmpty() || template.contains("tool"))
+                .toList();
+    }
 }

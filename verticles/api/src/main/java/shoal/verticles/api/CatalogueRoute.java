@@ -11,6 +11,7 @@ import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.forecast.Forecast;
 import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.Pick;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.node.ArrayNode;
@@ -55,6 +56,9 @@ final class CatalogueRoute {
     private static ObjectNode list(@Nullable SwarmCapacity swarm) {
         ObjectNode json = Replies.object();
         ArrayNode models = json.putArray("models");
+        if (swarm != null) {
+            Pick.of(swarm).stream().map(Pick::toJson).forEach(json.putArray("picks")::add);
+        }
         Catalogue.entries().stream()
                 .map(entry -> new Offer(entry, swarm == null ? null : swarm.forecast(ModelNeeds.of(entry))))
                 .sorted(Comparator.comparing(
@@ -66,6 +70,7 @@ final class CatalogueRoute {
                             .put("size", offer.entry().size())
                             .put("licence", offer.entry().licence())
                             .put("embeds", offer.entry().embeds());
+                    offer.entry().capabilities().forEach(model.putArray("capabilities")::add);
                     if (offer.forecast() instanceof Forecast forecast) {
                         model.put("fit", forecast.where())
                                 .put("speed", forecast.speed())

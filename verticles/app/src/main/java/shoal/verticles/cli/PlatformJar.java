@@ -44,7 +44,8 @@ final class PlatformJar {
         if (name.startsWith("native/")) {
             return name.startsWith("native/" + platform + "/");
         }
-        if (!name.startsWith("META-INF/native/")) {
+        // A machine of another platform that installs from this one cannot do without QUIC.
+        if (!name.startsWith("META-INF/native/") || name.contains("quiche")) {
             return true;
         }
         // Netty has its own names for platforms, and names no system for epoll, which only Linux has.

@@ -1,7 +1,7 @@
 package shoal.verticles.cli;
 
-import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -67,6 +67,7 @@ import shoal.verticles.cli.swarm.SearchCommand;
 import shoal.verticles.cli.swarm.ServiceCommand;
 import shoal.verticles.cli.swarm.StatusCommand;
 import shoal.verticles.cli.swarm.UpCommand;
+import shoal.verticles.cli.swarm.UpgradeCommand;
 import shoal.verticles.cli.swarm.VerifyCommand;
 import shoal.verticles.config.Suggestion;
 import shoal.verticles.environment.Environment;
@@ -92,6 +93,7 @@ final class ShoalCommand implements Runnable {
                             entry("chat", ChatCommand.class),
                             entry("down", DownCommand.class),
                             entry("restart", RestartCommand.class),
+                            entry("upgrade", UpgradeCommand.class),
                             entry("logs", LogsCommand.class),
                             entry("config", ConfigCommand.class),
                             entry("service", ServiceCommand.class),
@@ -197,6 +199,7 @@ final class ShoalCommand implements Runnable {
               shoal up -d         start a swarm on this machine, with a chat page and an API
               shoal invite        make a code with which another machine joins
               shoal join CODE -d  let this machine join a swarm
+              shoal people        let phones and apps ask: shoal people add NAME
               shoal run MODEL     chat with a model, which is pulled and loaded as needed
               shoal status        show the swarm's machines and what they do
               shoal down          end Shoal on this machine
@@ -268,28 +271,28 @@ final class ShoalCommand implements Runnable {
 
     static String fullHelp(CommandLine line) {
         CommandLine.Help help = line.getHelp();
-        return help.synopsisHeading()
-                + help.synopsis(help.synopsisHeadingLength())
-                + help.description()
-                + help.optionList()
-                + commandList(help);
+        return help.description() + commandList();
     }
 
-    private static String commandList(CommandLine.Help help) {
+    private static String commandList() {
         var text = new StringBuilder();
         for (Group group : GROUPS) {
-            var commands = new LinkedHashMap<String, CommandLine.Help>();
-            // The help's own keys hold a command's aliases too, as in "up, serve".
+            text.append(group.title()).append(":\n");
             for (Map.Entry<String, Class<?>> command : group.commands()) {
-                help.subcommands().values().stream()
-                        .filter(each -> each.commandSpec().name().equals(command.getKey()))
-                        .forEach(each -> commands.put(command.getKey(), each));
-            }
-            if (!commands.isEmpty()) {
-                text.append(help.createHeading("%n" + group.title() + ":%n")).append(help.commandList(commands));
+                Command about = command.getValue().getAnnotation(Command.class);
+                if (!about.hidden()) {
+                    text.append(String.format(
+                            Locale.ROOT, "  %-14s %s%n", command.getKey(), firstClauses(about.description()[0])));
+                }
             }
         }
         return text.toString();
+    }
+
+    /** As much of a description as fits its line. */
+    private static String firstClauses(String description) {
+        String sentence = description.replaceFirst("[.:]( .*|$)", "");
+        return sentence.length() <= 63 ? sentence : sentence.replaceFirst("[,;] .*", "");
     }
 
     /** A sentence, with a space before it, on what an unknown first word may mean; or an empty text. */

@@ -23,6 +23,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.identity.LocalProof;
+import shoal.verticles.install.ProgramDesk;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
@@ -51,6 +52,7 @@ final class OrderDesk extends VerticleBase {
 
     private final Machine machine;
     private final CapacitySurvey survey;
+    private final ProgramDesk programs;
     private final Machine.Running node;
     private final SwarmBook book;
     private final SwarmView view;
@@ -64,6 +66,7 @@ final class OrderDesk extends VerticleBase {
         node = machine.running();
         survey = new CapacitySurvey(node, () -> machine.profile().compute().threadCount(), book);
         this.book = book;
+        programs = new ProgramDesk(node.peers(), node.bus(), book);
         this.view = view;
         this.departure = departure;
     }
@@ -71,6 +74,7 @@ final class OrderDesk extends VerticleBase {
     @Override
     public Future<?> start() {
         survey.answerMembers();
+        programs.answerMembers();
         node.bus().answerLocally(Addresses.ORDER, this::carryOut);
         return Future.succeededFuture();
     }
@@ -86,6 +90,9 @@ final class OrderDesk extends VerticleBase {
             case Order.Capacities(List<String> types) -> survey.all(types);
             case Order.Header(String model) -> header(model).map(Reply.Header::new);
             case Order.Invite invite -> vertx.executeBlocking(() -> invite(invite));
+            case Order.OfferProgram(String invitation) -> programs.offer(invitation);
+            case Order.Programs() -> programs.ofAdministrators();
+            case Order.ProgramPart wish -> programs.fetch(wish);
             case Order.Withdraw(List<String> tickets) ->
                 vertx.executeBlocking(() -> {
                     new Administrator(book)

@@ -6,25 +6,36 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 
 /** The words that start this Shoal again, later and from any directory. */
 public final class OwnProgram {
+    /** Below the home folder. An upgrade points it at the new version. */
+    public static final String USERS_LINK = ".local/bin/shoal";
+
     private OwnProgram() {}
 
-    public static List<String> command(Environment environment) throws IOException {
+    /** Empty if this runs from classes, as in an IDE or a test. */
+    public static Optional<Path> jar() throws IOException {
         String url = String.valueOf(OwnProgram.class.getResource("OwnProgram.class"));
+        return url.startsWith("jar:file:")
+                ? Optional.of(Path.of(URI.create(url.substring("jar:".length(), url.lastIndexOf("!/"))))
+                        .toRealPath())
+                : Optional.empty();
+    }
+
+    public static List<String> command(Environment environment) throws IOException {
         Path runtime = Path.of(System.getProperty("java.home"));
-        if (!url.startsWith("jar:file:")) { // It runs from classes, as in an IDE or a test.
+        if (!(jar().orElse(null) instanceof Path jar)) {
             return List.of(
                     runtime.resolve("bin/java").toString(),
                     "-cp",
                     System.getProperty("java.class.path"),
                     "shoal.verticles.cli.Main");
         }
-        Path jar = Path.of(URI.create(url.substring("jar:".length(), url.lastIndexOf("!/"))))
-                .toRealPath();
 
         if (System.getProperty("os.name", "").startsWith("Windows")) {
             return List.of(
@@ -33,13 +44,21 @@ public final class OwnProgram {
                     jar.toString()); // java.exe would open a window.
         }
         // A package manager moves the jar with each version, and keeps the launcher's link.
-        for (String folder : Variable.PATH.in(environment.variables()).split(File.pathSeparator, -1)) {
-            Path launcher = Path.of(folder, "shoal");
+        for (Path launcher : Stream.concat(
+                        Stream.ofNullable(environment.home().directory()).map(home -> home.resolve(USERS_LINK)),
+                        onPath(environment))
+                .toList()) {
             if (launcher.isAbsolute() && Files.isExecutable(launcher) && isLauncherOf(jar, launcher.toRealPath())) {
                 return List.of(launcher.toString());
             }
         }
         return List.of(runtime.resolve("bin/java").toString(), "-jar", jar.toString());
+    }
+
+    /** Where a shell looks for Shoal, in its order. */
+    public static Stream<Path> onPath(Environment environment) {
+        return Stream.of(Variable.PATH.in(environment.variables()).split(File.pathSeparator, -1))
+                .map(folder -> Path.of(folder, "shoal"));
     }
 
     /** A package has bin/shoal and lib/shoal.jar. */

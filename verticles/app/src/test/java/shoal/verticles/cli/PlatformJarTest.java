@@ -29,7 +29,7 @@ class PlatformJarTest {
             "META-INF/native/libnetty_transport_native_epoll_aarch_64.so");
 
     @ParameterizedTest
-    @CsvSource({"linux-x86_64,0148", "linux-aarch64,0259", "macos-aarch64,036", "windows-x86_64,07"})
+    @CsvSource({"linux-x86_64,0145678", "linux-aarch64,0245679", "macos-aarch64,034567", "windows-x86_64,04567"})
     void keepsTheNativeLibrariesOfOnePlatform(String platform, String indices, @TempDir Path directory)
             throws IOException {
         Path jar = directory.resolve("all.jar");

@@ -78,6 +78,15 @@ public final class Catalogue {
             return CONTEXTS.get(name);
         }
 
+        /** Of vision, tools and thinking. */
+        public List<String> capabilities() {
+            return CAPABILITIES.stream()
+                    .filter(row -> row.contains(name) || row.contains(family()))
+                    .map(List::getFirst)
+                    .distinct()
+                    .toList();
+        }
+
         public String address() {
             return "hf.co/" + source;
         }
@@ -107,7 +116,23 @@ public final class Catalogue {
                     columns -> columns[0],
                     columns -> new Context(Integer.parseInt(columns[1]), Long.parseLong(columns[2]))));
 
+    private static final List<List<String>> CAPABILITIES =
+            rows("capabilities").map(List::of).toList();
+
+    /** A model that is worth recommending. */
+    public record Candidate(Entry entry, String goodFor) {}
+
     private Catalogue() {}
+
+    /** The ablest first. @param purpose chat, code or pictures */
+    public static List<Candidate> candidates(String purpose) {
+        return rows("picks")
+                .map(List::of)
+                .filter(row -> row.getFirst().equals(purpose))
+                .map(row -> new Candidate(
+                        Objects.requireNonNull(find(row.get(1))), String.join(" ", row.subList(2, row.size()))))
+                .toList();
+    }
 
     /** By family, and within it by size. */
     public static List<Entry> entries() {
@@ -167,15 +192,16 @@ public final class Catalogue {
                 : name;
     }
 
-    /** The entries whose name has all of these words, with or without hyphens. "embed" also finds every embedder. */
+    /** The entries whose name has all of these words, with or without hyphens. "embed" also finds every embedder, and a capability those that have it. */
     public static List<Entry> search(String words) {
         List<String> wanted = Stream.of(words.split("\\s+", -1))
                 .map(word -> letters(lower(word).replaceFirst(":latest$", "")))
                 .toList();
         return ENTRIES.stream()
                 .filter(entry -> wanted.stream()
-                        .allMatch(word ->
-                                letters(entry.name).contains(word) || (entry.embeds && word.startsWith("embed"))))
+                        .allMatch(word -> letters(entry.name).contains(word)
+                                || entry.capabilities().contains(word)
+                                || (entry.embeds && word.startsWith("embed"))))
                 .toList();
     }
 

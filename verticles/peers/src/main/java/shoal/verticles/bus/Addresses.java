@@ -323,6 +323,9 @@ public final class Addresses {
     /** Another member asks what this machine can hold, and how fast it is. */
     public static final Ask<MemberOrder.Capacity, Reply.Capacity> CAPACITY = new Ask<>("local.capacity");
 
+    public static final Ask<MemberOrder.Program, Reply.Program> PROGRAM = new Ask<>("local.program");
+    public static final Ask<MemberOrder.ProgramPart, Reply.ProgramPart> PROGRAM_PART = new Ask<>("local.program-part");
+
     /**
      * A machine with a page answers once its listeners agree with its people and its address. Ask with true after adding a person here:
      * an administrator then makes the swarm's authority, if there is none.

@@ -66,15 +66,21 @@ public final class SwarmCertificates {
     private @Nullable KeyedChain read(Path file) {
         try {
             String pem = Files.exists(file) ? TextFile.read(file) : null;
-            return pem == null ? null : ofThisSwarm(KeyedChain.parse(pem, pem));
+            KeyedChain found = pem == null ? null : KeyedChain.parse(pem, pem);
+            // A successor finds those of the swarm before it, which is no fault.
+            return found != null && isOfThisSwarm(found) ? found : null;
         } catch (IOException | MalformedException unusable) {
             LOG.warn("{} is passed over, and an administrator is asked anew: {}", file, unusable.getMessage());
             return null;
         }
     }
 
+    private boolean isOfThisSwarm(KeyedChain signed) {
+        return signed.chain().getLast().getSubjectX500Principal().getName().contains(names.label());
+    }
+
     private KeyedChain ofThisSwarm(KeyedChain signed) {
-        if (!signed.chain().getLast().getSubjectX500Principal().getName().contains(names.label())) {
+        if (!isOfThisSwarm(signed)) {
             throw new MalformedException("it is another swarm's");
         }
         return signed;

@@ -26,6 +26,12 @@ public sealed interface MemberOrder<R> {
     /** What a machine asks the owner when its hello is refused. Only a member gets an answer. */
     record Standing() implements MemberOrder<Reply.Done> {}
 
+    /** Asks which Shoal the receiver runs. */
+    record Program() implements MemberOrder<Reply.Program> {}
+
+    /** @param path of one of that program's files */
+    record ProgramPart(String path, long offset) implements MemberOrder<Reply.ProgramPart> {}
+
     /** @param types the tensor types for which the receiver is to measure its speed */
     record Capacity(List<String> types) implements MemberOrder<Reply.Capacity> {}
 

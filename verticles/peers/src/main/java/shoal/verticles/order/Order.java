@@ -33,6 +33,15 @@ public sealed interface Order<R extends Reply> {
     record Invite(
             Right right, long seconds, int uses, @Nullable Boolean mayCoordinate) implements Order<Reply.Invitation> {}
 
+    /** Serves this machine's Shoal in the local network, for as long as that invitation is open. */
+    record OfferProgram(String invitation) implements Order<Reply.ProgramOffer> {}
+
+    /** Asks the administrators which Shoal they run. */
+    record Programs() implements Order<Reply.Programs> {}
+
+    /** Asks the administrator of that id for a part of its Shoal. */
+    record ProgramPart(String machine, String path, long offset) implements Order<Reply.ProgramPart> {}
+
     /** @param tickets the hashes of the invitations' tickets, in hexadecimal */
     record Withdraw(List<String> tickets) implements Order<Reply.Done> {}
 

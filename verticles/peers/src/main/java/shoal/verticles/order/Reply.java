@@ -124,6 +124,27 @@ public sealed interface Reply {
     record Invitation(
             String code, @Nullable String id, @Nullable Boolean mayCoordinate) implements Reply {}
 
+    /**
+     * @param token is in the path of each request, and admits to nothing else
+     * @param scriptHash the SHA-256 of the installer, which has those of all files
+     */
+    record ProgramOffer(String host, int port, String token, String scriptHash, String jarHash) implements Reply {}
+
+    /**
+     * @param built the time of its jar, in seconds since 1970
+     * @param platform as {@code uname -sm} prints it
+     */
+    record Program(String version, long built, String platform, List<ProgramFile> files) implements Reply {}
+
+    /** @param portable whether it serves on other platforms too */
+    record ProgramFile(String path, long size, String sha256, boolean executable, boolean portable) {}
+
+    /** @param offers by the ids of the administrators that have answered */
+    record Programs(Map<String, Program> offers) implements Reply {}
+
+    /** @param base64 is empty at the file's end */
+    record ProgramPart(String base64) implements Reply {}
+
     record Left(boolean ownerTold) implements Reply {}
 
     /** @param dailyTokens 0 for no limit */

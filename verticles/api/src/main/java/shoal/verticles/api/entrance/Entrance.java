@@ -72,7 +72,12 @@ public final class Entrance implements OwnOrigins {
     }
 
     public void mount(Router router) {
-        new EntranceRoutes(bus, profile.api(), () -> known).mount(router);
+        new EntranceRoutes(
+                        bus,
+                        profile.api(),
+                        () -> known,
+                        machine == null ? null : machine.book().people())
+                .mount(router);
     }
 
     /** @param plainPort on which {@code api.host} serves that router already */

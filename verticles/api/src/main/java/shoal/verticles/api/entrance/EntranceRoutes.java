@@ -7,6 +7,8 @@ import io.vertx.ext.web.RoutingContext;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.Access;
@@ -15,10 +17,15 @@ import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.membership.PeopleBook;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Tells a device where HTTPS is and which authority it needs, and a page where else it can ask. */
-record EntranceRoutes(CommandBus bus, Profile.Api api, Supplier<SwarmOrigins> known) {
+record EntranceRoutes(
+        CommandBus bus,
+        Profile.Api api,
+        Supplier<SwarmOrigins> known,
+        @Nullable PeopleBook people) {
     void mount(Router router) {
         router.get("/v1/shoal/entrance").handler(this::entrance);
         router.get("/authority.crt").handler(this::authority);
@@ -29,12 +36,15 @@ record EntranceRoutes(CommandBus bus, Profile.Api api, Supplier<SwarmOrigins> kn
         Local.Entrance now = known.get().entrance();
         request.response().putHeader("Cache-Control", "no-store");
         boolean offers = !new Access(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
-        Replies.write(
-                request,
-                200,
-                Replies.object()
-                        .put("secure", offers ? now.secure() : null)
-                        .put("fingerprint", offers ? now.fingerprint() : null));
+        ObjectNode json = Replies.object()
+                .put("secure", offers ? now.secure() : null)
+                .put("fingerprint", offers ? now.fingerprint() : null);
+        if (people != null
+                && request.request().getParam("link") instanceof String hash
+                && hash.matches("[0-9a-f]{64}")) {
+            json.put("link_is_open", people.all().isOpenLink(Hash256.parse(hash), people.nowSeconds()));
+        }
+        Replies.write(request, 200, json);
     }
 
     /** By this type iOS offers to install it. */

@@ -29,11 +29,12 @@ public final class RouteRights {
     }
 
     /** A path that ends in {@code *} stands for all below it. */
-    private static final Map<Caller, String> TABLE = new EnumMap<>(Map.of(
-            Caller.ANYBODY,
-            "GET /, HEAD /, GET /join, GET /page/*, GET /health, HEAD /health, POST /v1/shoal/keys, GET /v1/shoal/entrance, GET /authority.crt",
-            Caller.CLIENT,
-            """
+    private static final Map<Caller, String> TABLE = new EnumMap<>(
+            Map.of(
+                    Caller.ANYBODY,
+                    "GET /, HEAD /, GET /join, GET /page/*, GET /health, HEAD /health, POST /v1/shoal/keys, GET /v1/shoal/entrance, GET /authority.crt",
+                    Caller.CLIENT,
+                    """
             POST /v1/chat/completions, POST /v1/completions, POST /v1/responses, GET /v1/models, GET /v1/models/*,
             POST /v1/messages, POST /v1/messages/count_tokens, POST /v1/embeddings, POST /v1/rerank,
             GET /api/version, GET /api/tags, GET /api/ps, POST /api/show, POST /api/chat, POST /api/generate,
@@ -47,10 +48,10 @@ public final class RouteRights {
             GET /v1/shoal/copies/:digest, GET /v1/shoal/copies/:digest/torrent, GET /v1/shoal/copies/:digest/file,
             GET /v1/shoal/copies/:digest/tabs, POST /v1/shoal/copies/:digest/tabs,
             GET /v1/shoal/members, GET /v1/shoal/me, GET /v1/shoal/origins""",
-            Caller.MANAGER,
-            "POST /api/pull, POST /api/create, POST /api/copy, DELETE /api/delete",
-            Caller.OWN_USER,
-            "POST /v1/shoal/invitations, GET /v1/shoal/people, POST /v1/shoal/people, DELETE /v1/shoal/people/:name"));
+                    Caller.MANAGER,
+                    "POST /api/pull, POST /api/create, POST /api/copy, DELETE /api/delete",
+                    Caller.OWN_USER,
+                    "POST /v1/shoal/invitations, GET /v1/shoal/people, POST /v1/shoal/people, POST /v1/shoal/people/:name, DELETE /v1/shoal/people/:name"));
 
     private static final String ALLOWED = "allowed";
 

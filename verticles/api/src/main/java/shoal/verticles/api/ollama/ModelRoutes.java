@@ -13,6 +13,7 @@ import shoal.codec.command.CommandException;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -72,7 +73,9 @@ public record ModelRoutes(
 
     /** It blocks. */
     private static boolean isLocal(LocalSecret localSecret, RoutingContext request) throws IOException {
-        return LocalProof.isValid(localSecret, request.request().getHeader(LocalProof.HEADER));
+        String proof = request.request().getHeader(LocalProof.HEADER);
+        return LocalProof.isValid(localSecret, proof)
+                || Keys.personOf(request) == null && LocalProof.isOfUserOrPage(localSecret, proof);
     }
 
     private static String hubToken(RoutingContext request, boolean isLocal) {

@@ -135,7 +135,7 @@ record OllamaModels(Pictures pictures) {
                 .put("quantization_level", facts.quantization())
                 .putArray("families")
                 .add(facts.architecture());
-        facts.capabilities().forEach(entry.putArray("capabilities")::add);
+        card.trainedFor().forEach(entry.putArray("capabilities")::add);
         return entry;
     }
 }

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Right;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
@@ -37,10 +38,13 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                 .handler(
                         request -> answer(request, _ -> give(new Order.People()).map(MemberRoutes::json)));
         router.post("/v1/shoal/people").handler(request -> answer(request, this::addPerson));
+        router.post("/v1/shoal/people/:name").handler(request -> answer(request, this::setPerson));
         router.delete("/v1/shoal/people/:name")
                 .handler(request -> answer(
                         request,
-                        _ -> give(new Order.RemovePerson(request.pathParam("name"), null))
+                        _ -> give(new Order.RemovePerson(
+                                        request.pathParam("name"),
+                                        request.request().getParam("device")))
                                 .map(MemberRoutes::json)));
     }
 
@@ -82,15 +86,24 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
 
     private Future<ObjectNode> addPerson(RoutingContext request) {
         return bodies.read(request)
-                .compose(body -> give(new Order.AddPerson(
-                        Fields.text(body, "", "name"),
-                        false,
-                        null,
-                        Fields.isGiven(body.path("may_manage"))
-                                ? Boolean.valueOf(Fields.flag(body, "may_manage"))
-                                : null,
-                        null)))
+                .compose(body ->
+                        give(new Order.AddPerson(Fields.text(body, "", "name"), false, null, mayManage(body), null)))
                 .map(made -> withQrCode(made, Objects.requireNonNull(made.link())));
+    }
+
+    private static @Nullable Boolean mayManage(ObjectNode body) {
+        return body.hasNonNull("may_manage") ? Boolean.valueOf(Fields.flag(body, "may_manage")) : null;
+    }
+
+    private Future<ObjectNode> setPerson(RoutingContext request) {
+        return bodies.read(request)
+                .compose(body -> give(new Order.SetPerson(
+                        request.pathParam("name"),
+                        mayManage(body),
+                        body.hasNonNull("daily_tokens")
+                                ? Long.valueOf(Fields.whole(body, "daily_tokens", 0, 0, Integer.MAX_VALUE))
+                                : null)))
+                .map(MemberRoutes::json);
     }
 
     private static Order.Invite invitation(String role) {

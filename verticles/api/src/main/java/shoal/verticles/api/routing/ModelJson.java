@@ -31,6 +31,7 @@ public final class ModelJson {
         if (model.preset().parameters().get("num_ctx") instanceof Double window) {
             entry.put("num_ctx", window.intValue());
         }
+        model.trainedFor().forEach(entry.putArray("trained_for")::add);
         if (model.sees()) {
             entry.putObject("architecture")
                     .putArray("input_modalities")

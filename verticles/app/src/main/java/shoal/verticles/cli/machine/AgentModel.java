@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.forecast.SwarmCapacity;
@@ -13,9 +12,6 @@ import tools.jackson.databind.JsonNode;
 
 /** The model that a coding agent gets, and the context that the machines hold of it. */
 record AgentModel(String name, int context) {
-    /** Trained for tools, with a context of 32,768 or more; the ablest first. */
-    private static final List<String> TO_PULL =
-            List.of("qwen3-coder:30b", "gpt-oss:20b", "qwen3.5:9b", "qwen3.5:4b", "qwen3.5:2b", "qwen3.5:0.8b");
 
     /** Loads the model, since only its placement tells the context. */
     static AgentModel load(SwarmModels swarm, String name) throws IOException, InterruptedException {
@@ -40,9 +36,9 @@ record AgentModel(String name, int context) {
             String name = entry.path("name").asString();
             try {
                 JsonNode shown = swarm.call("/api/show", SwarmModels.about(name));
-                // Shoal offers tools to any chat model, but a publisher's template has them only if the model was
-                // trained for them.
-                if (!shown.path("template").asString("").contains("tool")) {
+                if (shown.path("capabilities")
+                        .valueStream()
+                        .noneMatch(each -> each.asString().equals("tools"))) {
                     lacks.append(name).append(" is not trained for tools. ");
                     continue;
                 }
@@ -70,8 +66,9 @@ record AgentModel(String name, int context) {
 
     private static String advice(SwarmModels swarm, SwarmStoreOption store) throws IOException, InterruptedException {
         SwarmCapacity machines = Capacities.survey(swarm.environment(), store, List.of());
-        for (String name : TO_PULL) {
-            Catalogue.Entry entry = Objects.requireNonNull(Catalogue.find(name));
+        for (Catalogue.Candidate candidate : Catalogue.candidates("code")) {
+            Catalogue.Entry entry = candidate.entry();
+            String name = entry.name();
             // A sixth more than the file leaves each of these the room for an agent's context.
             if (swarm.named(name).isEmpty()
                     && machines.forecast(ModelNeeds.estimate(entry.size() * 7 / 6, 0, entry.type()))

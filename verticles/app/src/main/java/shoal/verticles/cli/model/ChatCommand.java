@@ -54,7 +54,7 @@ import tools.jackson.databind.node.ObjectNode;
 @Command(
         name = "chat",
         description =
-                "Talk in the terminal with this machine's swarm, or with a MODEL in this process. Ctrl-C stops a reply, Ctrl-D or /bye ends.",
+                "Talk with the swarm, or with a MODEL in this process. Ctrl-C stops a reply, Ctrl-D or /bye ends.",
         mixinStandardHelpOptions = true)
 public final class ChatCommand implements Callable<Integer> {
     @Spec

@@ -30,8 +30,7 @@ import tools.jackson.databind.json.JsonMapper;
 /** Converts a safetensors checkpoint to a GGUF file. */
 @Command(
         name = "convert",
-        description =
-                "Convert a safetensors model (Llama, Mistral, Qwen, Gemma, Granite, SmolLM, BERT) to a GGUF file.",
+        description = "Convert a safetensors model to a GGUF file: Llama, Mistral, Qwen, Gemma, Granite, SmolLM, BERT.",
         mixinStandardHelpOptions = true)
 public final class ConvertCommand implements Callable<Integer> {
     @Parameters(

@@ -16,11 +16,13 @@ import picocli.CommandLine.Parameters;
 import shoal.verticles.api.ollama.OllamaDefaults;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.forecast.Pick;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -31,7 +33,11 @@ import tools.jackson.databind.node.ObjectNode;
         mixinStandardHelpOptions = true)
 public final class RunCommand implements Callable<Integer> {
 
-    @Parameters(index = "0", paramLabel = "MODEL", description = "A name from shoal list, or what shoal pull takes.")
+    @Parameters(
+            index = "0",
+            arity = "0..1",
+            paramLabel = "MODEL",
+            description = "A name from shoal list, or what shoal pull takes. Without one, three are recommended.")
     private String model = "";
 
     @Parameters(
@@ -66,6 +72,9 @@ public final class RunCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
+        if (model.isEmpty()) {
+            return recommend();
+        }
         settings.readOptions();
         boolean isPiped = !Terminal.isInputTyped(environment);
         var chosen = new Pages(pages);
@@ -104,6 +113,15 @@ public final class RunCommand implements Callable<Integer> {
             new ChatLoop(environment, conversation).converse(_ -> {});
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    private int recommend() throws IOException {
+        List<Pick> picks = Pick.of(Capacities.survey(environment, store, Pick.needs()));
+        picks.forEach(pick -> environment.println(pick.text() + "\n"));
+        environment.note("Name a model: shoal run "
+                + (picks.isEmpty() ? "MODEL" : picks.getFirst().name())
+                + "\nshoal list shows those that you have, and shoal search finds others.");
+        return CommandLine.ExitCode.USAGE;
     }
 
     private int embed(SwarmModels swarm, ObjectNode fields, String text) throws IOException, InterruptedException {

@@ -46,6 +46,7 @@ final class Background {
     private final Environment environment;
     private final MachineStore machine;
     private final LogReader log;
+    private @Nullable Process spawned;
 
     Background(Environment environment, MachineStore machine) throws IOException {
         this.environment = environment;
@@ -56,7 +57,11 @@ final class Background {
 
     /** @param options of {@code up} or {@code join} that the store does not remember */
     List<String> command(List<String> options) throws IOException {
-        var words = new ArrayList<>(OwnProgram.command(environment));
+        return command(OwnProgram.command(environment), options);
+    }
+
+    private List<String> command(List<String> program, List<String> options) throws IOException {
+        var words = new ArrayList<>(program);
         words.addAll(List.of(
                 machine.command(),
                 UNATTENDED,
@@ -99,6 +104,16 @@ final class Background {
 
     /** Ends the machine, and starts it with the same options. A service keeps its variables, and a process gets this shell's. Returns whether it runs. */
     boolean restart() throws IOException, InterruptedException {
+        return restart(lastStart(), OwnProgram.command(environment));
+    }
+
+    /** @param directory null for this process's */
+    record Start(
+            List<String> options,
+            boolean asService,
+            @Nullable File directory) {}
+
+    Start lastStart() throws IOException {
         List<String> options = options()
                 .orElseThrow(() -> new IOException(
                         "this Shoal was not started in the background by this version. End it with shoal down, and start it with: shoal "
@@ -113,9 +128,18 @@ final class Background {
                             + ", which this shell lacks, and so does the new start.");
         }
         var directory = new File(startNote().path("directory").asString("")); // An option may have a relative path.
+        return new Start(options, isService, directory.isDirectory() ? directory : null);
+    }
+
+    /** @param program a service has its own */
+    boolean restart(Start how, List<String> program) throws IOException, InterruptedException {
         DownCommand.end(environment, machine);
+        if (spawned != null) { // Its start has hung before it took the store.
+            spawned.descendants().forEach(ProcessHandle::destroyForcibly);
+            spawned.destroyForcibly().waitFor();
+        }
         log.next();
-        return start(options, isService, directory.isDirectory() ? directory : null);
+        return start(how, program);
     }
 
     private List<String> variables() throws IOException {
@@ -155,25 +179,26 @@ final class Background {
 
     /** Starts the machine's service if it has one and there are no options, and else a process. Returns whether it runs. */
     boolean start(List<String> options) throws IOException, InterruptedException {
-        return start(options, options.isEmpty() && isService(options), null);
+        return start(
+                new Start(options, options.isEmpty() && isService(options), null), OwnProgram.command(environment));
     }
 
-    private boolean start(List<String> options, boolean asService, @Nullable File directory)
-            throws IOException, InterruptedException {
+    private boolean start(Start how, List<String> program) throws IOException, InterruptedException {
         environment.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
-        if (asService) {
+        if (how.asService) {
             UserService.ofSystem(environment).start();
             return awaitStart(() -> true);
         }
-        ProcessBuilder builder = environment.child(command(options));
-        if (directory != null) {
-            builder.directory(directory);
+        ProcessBuilder builder = environment.child(command(program, how.options));
+        if (how.directory != null) {
+            builder.directory(how.directory);
         }
         builder.environment().put(Restarts.BY_COMMAND, "true");
         builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(
                         MachineLog.file(machine.path()).toFile()));
         Process process = environment.lifetime().spawn(builder);
+        spawned = process;
         process.getOutputStream().close();
         return awaitStart(process::isAlive);
     }

@@ -18,7 +18,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -51,8 +50,8 @@ import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Capacity;
 import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.Pick;
 import shoal.verticles.forecast.SwarmCapacity;
-import shoal.verticles.hub.Catalogue;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.launcher.JoinCheck;
@@ -177,7 +176,16 @@ public final class DoctorCommand implements Callable<Integer> {
         cores();
         memory();
         fit(profile.compute());
-        disk(profile.store().directoryPath());
+        disk(
+                profile.store()
+                                .directoryPath()
+                                .equals(environment
+                                        .profileReader()
+                                        .read()
+                                        .store()
+                                        .directoryPath())
+                        ? store.root()
+                        : profile.store().directoryPath());
         quicPort(profile.quic());
         busPort(profile);
         ipv6();
@@ -371,20 +379,19 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    /** Names the largest model of a family that comes in many sizes. */
+    /** Names the model that {@code search} recommends first. */
     private void fit(Profile.Compute compute) {
         String remedy = "'shoal search' shows what each model needs.";
         try {
             SwarmCapacity swarm = compute.memoryBytes() > 0
-                    ? Capacities.alone(environment, compute, Set.of())
-                    : Capacities.survey(environment, store, List.of());
+                    ? Capacities.alone(environment, compute, ModelNeeds.types(Pick.needs()))
+                    : Capacities.survey(environment, store, Pick.needs());
             String room = ByteSize.text(swarm.machines().stream()
                             .mapToLong(Capacity::memoryBytes)
                             .sum()) + " of memory for models";
-            Catalogue.entries().stream()
-                    .filter(entry -> entry.family().equals("qwen3")
-                            && swarm.forecast(ModelNeeds.of(entry)).fits())
-                    .max(Comparator.comparingLong(Catalogue.Entry::size))
+            Pick.of(swarm).stream()
+                    .map(pick -> pick.model().entry())
+                    .findFirst()
                     .ifPresentOrElse(
                             entry -> ok(
                                     MODELS,
@@ -403,7 +410,7 @@ public final class DoctorCommand implements Callable<Integer> {
         while (!Files.exists(at) && at.getParent() != null) {
             at = at.getParent();
         }
-        String remedy = "Choose another with --set store.directory=DIR.";
+        String remedy = "Choose another with SHOAL_STORE, or for a role with --set store.directory=DIR.";
         try {
             long free = at.toRealPath().toFile().getUsableSpace();
             String found = directory + ": " + mib(free) + " free";

@@ -22,7 +22,7 @@ import tools.jackson.databind.node.ObjectNode;
 @Command(
         name = "gatekeeper",
         description =
-                "Show the clusters of experts that a swarm prefetches for a prompt, or train them from its latest requests.",
+                "Show which experts a swarm prefetches for a prompt, or train their clusters from its latest requests.",
         mixinStandardHelpOptions = true)
 public final class GatekeeperCommand implements Callable<Integer> {
     @Mixin

@@ -26,7 +26,7 @@ final class InvitationText {
     private static final String ROW = "%-8s  %-19s  %-5s  %-11s  %s";
 
     /** What the start has printed above the invitation. */
-    private static final int START_ROWS = 11;
+    private static final int START_ROWS = 12;
 
     private InvitationText() {}
 

@@ -22,10 +22,12 @@ import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Ledger;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.install.InstallLine;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Order;
@@ -89,6 +91,11 @@ public final class InviteCommand implements Callable<Integer> {
             description = "Print an address under which this machine's page can invite. It holds until Shoal ends.")
     private boolean page;
 
+    @Option(
+            names = "--install",
+            description = "Print a line that installs Shoal from here on a machine of the local network, and joins.")
+    private boolean install;
+
     @Option(names = "--list", description = "List the open invitations, and those by which the members came.")
     private boolean list;
 
@@ -138,7 +145,8 @@ public final class InviteCommand implements Callable<Integer> {
     }
 
     private void requireAlone(String option) {
-        for (String other : List.of("--right", "--expires", "--uses", "--no-standby", "--list", "--withdraw")) {
+        for (String other :
+                List.of("--right", "--expires", "--uses", "--no-standby", "--install", "--list", "--withdraw")) {
             if (!other.equals(option) && spec.commandLine().getParseResult().hasMatchedOption(other)) {
                 throw new ProfileException(option + " does not go with " + other + ". Leave one of them out.");
             }
@@ -156,7 +164,9 @@ public final class InviteCommand implements Callable<Integer> {
         if (withoutStandby && answer.mayCoordinate() == null) {
             throw new IOException("the running shoal up is too old for --no-standby. Start it again.");
         }
-        if (json) {
+        if (install) {
+            tellInstall(found, answer);
+        } else if (json) {
             environment.println(OrderCodec.json(answer));
         } else {
             InvitationText.print(
@@ -171,6 +181,32 @@ public final class InviteCommand implements Callable<Integer> {
                             found.book().roster().charter().isPrivate()),
                     qr ? -1 : 1);
         }
+    }
+
+    private void tellInstall(MachineStore found, Reply.Invitation invitation) throws IOException {
+        Reply.ProgramOffer offer = found.give(new Order.OfferProgram(String.valueOf(invitation.id())));
+        String line = InstallLine.of(offer, invitation.code());
+        String jar = "http://" + offer.host() + ":" + offer.port() + "/" + offer.token() + "/lib/shoal.jar";
+        if (json) {
+            environment.println(((ObjectNode) OrderCodec.json(invitation))
+                    .put("line", line)
+                    .put("jar", jar)
+                    .put("jar_sha256", offer.jarHash()));
+            return;
+        }
+        Terminal.noteWrapped(
+                environment,
+                "Paste this line into a terminal of the other machine, on Linux or macOS. It holds for "
+                        + expires.strip() + ", or until Shoal ends here. "
+                        + InvitationText.sees(
+                                        Right.valueOf(right.name()),
+                                        !withoutStandby,
+                                        found.book().roster().charter().isPrivate())
+                                .replace('\n', ' '));
+        environment.note("");
+        environment.println(line);
+        environment.note("\nWindows needs Java 25, and this file. Compare its hash (Get-FileHash shoal.jar):\n  " + jar
+                + "\n  " + offer.jarHash() + "\nThen run java -jar shoal.jar join, and give it the line's last word.");
     }
 
     private void list(SwarmBook book) {

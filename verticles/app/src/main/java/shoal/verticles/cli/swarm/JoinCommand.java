@@ -40,8 +40,9 @@ import shoal.verticles.store.ModelSplitter;
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
 @Command(
         name = "join",
-        description = "Join a swarm by an invitation; or, with --out, put shards together to their model.",
+        description = "Join a swarm by an invitation. With --out, put shards together to their model.",
         customSynopsis = {"shoal join [OPTIONS] [INVITATION]", "       shoal join SHARD... --out=FILE [--unverified]"},
+        sortOptions = false,
         mixinStandardHelpOptions = true)
 public final class JoinCommand implements Callable<Integer> {
     @Parameters(

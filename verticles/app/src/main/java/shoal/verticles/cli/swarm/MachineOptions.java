@@ -46,6 +46,8 @@ import tools.jackson.databind.node.JsonNodeFactory;
 
 /** The options that {@code up} and {@code join} share. */
 final class MachineOptions {
+    /** The help lists options by this number, and those without one have -1. */
+    static final int EVERYDAY = -100;
 
     static final String EXPERT_BYTES_HELP =
             "compute.expertBytes: most memory for the experts of a mixture, such as 4G; the others come when a token needs them.";
@@ -86,6 +88,7 @@ final class MachineOptions {
 
     @Option(
             names = {"-d", "--background"},
+            order = EVERYDAY,
             description = "Go on in the background once it has started. shoal down ends it.")
     private boolean background;
 
@@ -97,6 +100,7 @@ final class MachineOptions {
 
     @Option(
             names = "--port",
+            order = EVERYDAY + 2,
             paramLabel = "N",
             description =
                     "api.port: TCP port of the page and the API (default: 8080, or the next free one), 0 for any.")
@@ -104,18 +108,21 @@ final class MachineOptions {
 
     @Option(
             names = "--store",
+            order = EVERYDAY + 4,
             paramLabel = "DIR",
             description = "Where keys, settings, roster and files lie. Default: " + DefaultStore.MACHINE_HELP)
     private @Nullable Path store;
 
     @Option(
             names = "--name",
+            order = EVERYDAY + 1,
             paramLabel = "NAME",
             description = "What the others call this machine, and with up the swarm (default: the host's name).")
     private @Nullable String name;
 
     @Option(
             names = "--listen-addr",
+            order = EVERYDAY + 3,
             paramLabel = "HOST",
             description =
                     "quic.host: the address to listen on (default: all); 127.0.0.1 keeps the swarm on this machine.")
@@ -145,6 +152,7 @@ final class MachineOptions {
 
     @Option(
             names = "--set",
+            order = EVERYDAY + 5,
             paramLabel = "KEY=VALUE",
             description = "Set a profile key for this run. shoal config set keeps one.")
     private List<String> assignments = List.of();

@@ -116,6 +116,9 @@ final class OwnerConsole implements AutoCloseable {
         Reply.Pages pages = view.await(view.pages());
         String page = pages.page();
         out.println("page and API  " + page + StatusText.forPeople(pages));
+        if (!book.people().hasHadPeople()) {
+            out.println("phones        shoal people add NAME makes a link to scan");
+        }
         out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
         if (invites) {
             InvitationText.printFirst(

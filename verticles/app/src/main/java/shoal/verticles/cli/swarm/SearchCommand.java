@@ -12,11 +12,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Forecast;
 import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.Pick;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.json.JsonMapper;
@@ -31,11 +33,14 @@ import tools.jackson.databind.node.ObjectNode;
 public final class SearchCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "WORD",
-            description = "A part of the name, such as qwen, 8b or embed (default: all models).")
+            description = "A part of the name, such as qwen, 8b or embed; or vision, tools or thinking.")
     private List<String> words = List.of();
 
     @Option(names = "--json", description = "Print one JSON object, with repositories and licences.")
     private boolean json;
+
+    @Option(names = "--all", description = "List all models below the three that are recommended, as in a pipe.")
+    private boolean all;
 
     @Mixin
     private final SwarmStoreOption store;
@@ -53,7 +58,7 @@ public final class SearchCommand implements Callable<Integer> {
         List<Catalogue.Entry> found = Catalogue.search(wanted);
         if (found.isEmpty() && !json) {
             throw new IOException("no short name has '" + wanted + "'." + Catalogue.suggestion(wanted)
-                    + " 'shoal search' lists all, and 'shoal plan hf.co/OWNER/REPO' tells of any other model.");
+                    + " 'shoal search --all' lists all, and 'shoal plan hf.co/OWNER/REPO' tells of any other model.");
         }
         SwarmCapacity swarm = Capacities.survey(
                 environment, store, found.stream().map(ModelNeeds::of).toList());
@@ -69,6 +74,7 @@ public final class SearchCommand implements Callable<Integer> {
                     .put("size", entry.size())
                     .put("licence", entry.licence())
                     .put("embeds", entry.embeds())
+                    .putPOJO("capabilities", entry.capabilities())
                     .put("longest_context", context == 0 ? null : Integer.valueOf(context))
                     .setAll(forecast.toJson());
             rows.add(List.of(
@@ -76,8 +82,24 @@ public final class SearchCommand implements Callable<Integer> {
                     String.format(Locale.ROOT, "%7s", ByteSize.text(entry.size())),
                     forecast.where() + (context < 1024 ? "" : ", context " + context / 1024 + "k"),
                     entry.embeds() ? "for embeddings" : forecast.speed()));
+            if (!entry.capabilities().isEmpty() && TerminalSize.isTerminal(environment)) {
+                rows.add(List.of("", "", String.join(", ", entry.capabilities()), ""));
+            }
         }
-        environment.println(json ? report.putPOJO("absent", swarm.absent()).toString() : Columns.of(rows));
+        List<Pick> picks = words.isEmpty() ? Pick.of(swarm) : List.of();
+        if (json) {
+            picks.stream().map(Pick::toJson).forEach(report.putArray("picks")::add);
+            environment.println(report.putPOJO("absent", swarm.absent()));
+        } else {
+            // The whole list would push the picks off the screen. Scripts read it, and get nothing else.
+            boolean isSeen = TerminalSize.isTerminal(environment);
+            picks.forEach(pick -> (isSeen ? environment.out() : environment.err()).println(pick.text() + "\n"));
+            environment.println(
+                    all || picks.isEmpty() || !isSeen
+                            ? Columns.of(rows)
+                            : "shoal run NAME fetches one, and chats with it.\nshoal search WORD finds others by name, or by vision, tools or thinking.\nshoal search --all lists all "
+                                    + found.size() + ".");
+        }
         return CommandLine.ExitCode.OK;
     }
 }

@@ -67,9 +67,10 @@ final class StatusText {
         String plain = Objects.toString(pages.lanPage(), "");
         String secure = Objects.toString(pages.securePage(), "");
         boolean isNews = !plain.isEmpty() && !plain.equals(pages.page());
-        String addresses = secure + (!isNews ? "" : secure.isEmpty() ? plain : ", or without encryption " + plain);
+
         return Stream.of(
-                        addresses.isEmpty() ? "" : "other devices " + addresses,
+                        secure.isEmpty() ? "" : "other devices " + secure,
+                        !isNews ? "" : (secure.isEmpty() ? "other devices " : "unencrypted   ") + plain,
                         Objects.toString(pages.pageTrouble(), ""))
                 .filter(line -> !line.isEmpty())
                 .map(line -> "\n" + ErrorLine.printable(line))

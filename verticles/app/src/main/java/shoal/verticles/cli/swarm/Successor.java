@@ -82,6 +82,9 @@ record Successor(Environment environment, MachineStore member) {
                                             + heard.stream().map(Member::name).collect(Collectors.joining(", ")))
                             + ": " + PeopleText.devices(people, _ -> true)
                             + ". Take one away with: shoal people remove NAME --device DEVICE");
+            say(
+                    environment,
+                    "The encrypted page has a new address and certificate, so phones need new links: shoal people add NAME");
         }
     }
 

@@ -48,7 +48,9 @@ import tools.jackson.databind.JsonNode;
 @Command(
         name = "up",
         aliases = "serve",
-        description = "Start a swarm, with a chat page, the HTTP API and an invitation for other machines.",
+        description = "Start a swarm, with a chat page and an API. It prints an invitation for other machines.",
+        sortOptions = false,
+        abbreviateSynopsis = true,
         mixinStandardHelpOptions = true)
 public final class UpCommand implements Callable<Integer> {
     @Parameters(
@@ -65,6 +67,7 @@ public final class UpCommand implements Callable<Integer> {
 
     @Option(
             names = "--private",
+            order = MachineOptions.EVERYDAY + 3,
             negatable = true,
             description =
                     "Keep the first and last layers here, so that no other machine sees text or token ids. The choice is remembered.")
@@ -72,6 +75,7 @@ public final class UpCommand implements Callable<Integer> {
 
     @Option(
             names = "--context",
+            order = MachineOptions.EVERYDAY + 3,
             paramLabel = "N",
             description =
                     "compute.contextLength: the most tokens of a conversation, 0 for the model's own. It is remembered.")

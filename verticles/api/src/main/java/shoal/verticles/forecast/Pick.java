@@ -1,0 +1,88 @@
+package shoal.verticles.forecast;
+
+import java.util.List;
+import shoal.codec.base.ByteSize;
+import shoal.verticles.hub.Catalogue;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * The model that is recommended to a swarm for one purpose: the ablest that fits, and answers at a bearable speed.
+ *
+ * @param context the longest request that the machines would hold
+ */
+public record Pick(String purpose, Catalogue.Candidate model, Forecast forecast, int context) {
+    /** In tokens a second: about as fast as people read. */
+    private static final double BEARABLE = 5;
+
+    /** On two cores, prompts are read 3.3 to 4.7 times as fast as answers are written. More cores and GPUs read faster still. */
+    private static final double READING_OVER_WRITING = 3.5;
+
+    private record Purpose(String key, String title, int leastContext) {}
+
+    private static final List<Purpose> PURPOSES = List.of(
+            new Purpose("chat", "To chat", 4096),
+            new Purpose("code", "To code", 32_768),
+            new Purpose("pictures", "For pictures", 4096));
+
+    /** What the machines must measure their speed for. */
+    public static List<ModelNeeds> needs() {
+        return PURPOSES.stream()
+                .flatMap(purpose -> Catalogue.candidates(purpose.key).stream())
+                .map(each -> ModelNeeds.of(each.entry()))
+                .toList();
+    }
+
+    /** A purpose for which nothing fits is left out. */
+    public static List<Pick> of(SwarmCapacity swarm) {
+        return PURPOSES.stream()
+                .flatMap(purpose -> {
+                    List<Pick> fitting = Catalogue.candidates(purpose.key).stream()
+                            .map(each -> new Pick(
+                                    purpose.title,
+                                    each,
+                                    swarm.forecast(ModelNeeds.of(each.entry())),
+                                    swarm.longestContext(each.entry())))
+                            .filter(pick -> pick.forecast.fits())
+                            .toList();
+                    return fitting.stream()
+                            .filter(pick -> pick.context >= purpose.leastContext
+                                    && (pick.writing() == 0 || pick.writing() >= BEARABLE))
+                            .findFirst()
+                            .or(() -> fitting.reversed().stream().findFirst())
+                            .stream();
+                })
+                .toList();
+    }
+
+    public String name() {
+        return model.entry().name();
+    }
+
+    private double writing() {
+        return forecast.tokensPerSecond();
+    }
+
+    private String facts() {
+        return ByteSize.text(model.entry().size()) + ", context "
+                + (context < 1024 ? String.valueOf(context) : context / 1024 + "k")
+                + (writing() == 0
+                        ? ""
+                        : ", reads about " + Math.round(READING_OVER_WRITING * writing()) + " and writes "
+                                + forecast.speed());
+    }
+
+    /** For a terminal. */
+    public String text() {
+        return purpose + ": " + name() + "\n  " + model.goodFor() + "\n  " + facts();
+    }
+
+    public ObjectNode toJson() {
+        return forecast.toJson()
+                .put("purpose", purpose)
+                .put("name", name())
+                .put("good_for", model.goodFor())
+                .put("longest_context", context)
+                .put("prompt_tokens_per_second", Math.round(READING_OVER_WRITING * writing()))
+                .put("facts", facts());
+    }
+}

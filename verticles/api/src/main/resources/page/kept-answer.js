@@ -1,0 +1,133 @@
+// An answer that the swarm writes and keeps under an id of the page's choice, whether the page listens or not.
+
+import { ask, events, insist, Refusal } from "./api.js";
+import { counted, dotted, rounded } from "./format.js";
+import { answered, chats, PROMPT_SHARE, promptFields } from "./prompt.js";
+import { namesFrom, save } from "./storage.js";
+
+/**
+ * @typedef {{id: string, content: string, thought: string, settings: import("./prompt.js").Settings}} Pending with the text that it goes on from
+ * @typedef {{stages: {node: string}[], recoveries: number, first_token_ms: number, total_ms: number}} Run
+ * @typedef {{text?: string, delta?: {content?: string, reasoning_content?: string}, finish_reason?: string}} Choice
+ * @typedef {{code: string, message: string, kept_messages?: number}} Warning
+ * @typedef {{choices: Choice[], warnings?: Warning[], shoal?: Run, usage?: {completion_tokens: number, total_tokens: number}}} Chunk
+ */
+
+const PATH = "v1/shoal/streams/";
+const UNRELEASED = "release-";
+const LONG = "The answer is as long as the model can write at once. Press Continue for more.";
+
+/** @param {unknown} failure */
+const isUnknown = (failure) => failure instanceof Refusal && failure.status === 404;
+
+/**
+ * Has the swarm stop an answer, and forget it. Without a network that waits, if need be until the next visit.
+ * @param {string} id
+ */
+export function release(id) {
+  const never = new AbortController().signal;
+  save(UNRELEASED + id, "");
+  insist(never, () => ask(`${PATH}${id}/stop`, undefined, {})).then(
+    () => save(UNRELEASED + id, null),
+    (failure) => failure instanceof Refusal && failure.status < 500 && save(UNRELEASED + id, null),
+  );
+}
+
+export function releaseLeftOver() {
+  for (const name of namesFrom(UNRELEASED)) release(name.slice(UNRELEASED.length));
+}
+
+/**
+ * Fetches the reply's pending answer, at whichever machine is on. If there is none, as after the only machine's restart, it asks for the rest.
+ * @param {import("./answers.js").Answer} answer
+ * @param {AbortSignal} signal
+ */
+export const bySwarm = (answer, signal) =>
+  insist(signal, async (patience, onProgress) => {
+    const { history, reply, settings } = answer;
+    /** @type {(path: string, body?: object) => Promise<boolean>} false if the machine knows no such thing */
+    const hear = (path, body) =>
+      read(
+        answer,
+        events(path, signal, body, (what) => answer.awaits(what), patience),
+        onProgress,
+      ).then(
+        () => true,
+        (failure) => {
+          if (isUnknown(failure) && path.startsWith(PATH)) return false;
+          // An error within the stream has ended the answer, and fetching it again would only repeat that.
+          if (failure instanceof Refusal && failure.status === 200 && failure.code !== "stopped") answer.setPending();
+          throw failure;
+        },
+      );
+    if (reply.complete || (reply.pending && (await hear(PATH + reply.pending.id)))) return;
+    const id = `kept-${Array.from(crypto.getRandomValues(new Uint8Array(32)), (each) => (each % 16).toString(16)).join("")}`;
+    const most = Math.floor(PROMPT_SHARE * settings.window);
+    const body = {
+      model: settings.model.id,
+      ...promptFields(history, reply, settings),
+      ...settings.sampling,
+      // With num_ctx beside it, the limit refuses no question that is longer by itself.
+      ...(most > 0 && history.length > 1 && chats(settings.model) && { truncate_prompt_tokens: most, num_ctx: most }),
+      seed: Math.floor(Math.random() * 2 ** 48),
+      max_tokens: 0,
+      stream: true,
+      stream_options: { include_usage: true },
+    };
+    answer.setPending({ id, content: reply.content, thought: reply.thought ?? "", settings });
+    // Shoal 0.4 keeps no answers.
+    if (!(await hear(PATH + id, body)))
+      await hear(chats(settings.model) ? "v1/chat/completions" : "v1/completions", body);
+  });
+
+/**
+ * @param {import("./answers.js").Answer} answer
+ * @param {AsyncIterable<unknown>} stream begins at the pending answer's start
+ * @param {() => void} onProgress
+ */
+async function read(answer, stream, onProgress) {
+  const { history, reply } = answer;
+  let { content, thought } = /** @type {Pending} */ (reply.pending);
+  const begun = content || thought ? 1 : 0;
+  /** @type {Partial<Chunk & Choice>} */
+  const told = {};
+  for await (const event of stream) {
+    const [choice] = /** @type {Chunk} */ (event).choices;
+    Object.assign(told, event, choice);
+    content += choice?.delta?.content ?? choice?.text ?? "";
+    thought += choice?.delta?.reasoning_content ?? "";
+    // The machine that takes over may be a few words behind.
+    if (!told.finish_reason && reply.content.startsWith(content) && (reply.thought ?? "").startsWith(thought)) continue;
+    Object.assign(reply, { content, thought });
+    onProgress();
+    answer.grew();
+  }
+  const { finish_reason, shoal, usage, warnings = [] } = told;
+  if (!finish_reason) throw new Error("The stream ended early.");
+  const kept = warnings.find(({ kept_messages }) => kept_messages)?.kept_messages;
+  const firstSeen = kept && answered(history).at(begun - kept);
+  Object.assign(reply, {
+    complete: finish_reason !== "length",
+    error: finish_reason === "length" ? LONG : undefined,
+    tokens: usage?.total_tokens,
+    unseen: firstSeen ? history.indexOf(firstSeen) : undefined,
+    note: dotted(
+      shoal && usage && describe(shoal, usage.completion_tokens),
+      warnings.find(({ code }) => code === "short_context")?.message,
+    ),
+  });
+}
+
+/**
+ * @param {Run} run
+ * @param {number} tokens
+ */
+function describe(run, tokens) {
+  const seconds = (run.total_ms - run.first_token_ms) / 1000;
+  return dotted(
+    counted(tokens, "token"),
+    tokens > 1 && !run.recoveries && `${rounded((tokens - 1) / seconds)} tokens/s`,
+    counted(new Set(run.stages.map((stage) => stage.node)).size, "machine"),
+    run.recoveries && `went on through ${counted(run.recoveries, "failover")}`,
+  );
+}

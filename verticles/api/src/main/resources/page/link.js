@@ -1,0 +1,35 @@
+// Asks whether a person's link can still be used. Only its hash travels, since the connection may not be encrypted.
+
+/** @typedef {{secure: ?string, fingerprint: ?string, link_is_open?: boolean}} Entrance */
+
+export const SPENT = "This link has been used, or is older than a day. Ask whoever runs Shoal for a new link.";
+
+/** @param {?string} ticket */
+export const entrancePath = (ticket) => `v1/shoal/entrance${ticket ? `?link=${sha256(ticket.toLowerCase())}` : ""}`;
+
+/**
+ * SHA-256 (FIPS 180-4). Browsers offer theirs only to encrypted pages.
+ * @param {string} text ASCII; no ticket is longer than the 55 characters that count
+ */
+function sha256(text) {
+  /** @type {number[]} */
+  const primes = [];
+  for (let n = 2; primes.length < 64; n++) if (primes.every((prime) => n % prime)) primes.push(n);
+  const fraction = (/** @type {number} */ root) => ((root % 1) * 2 ** 32) | 0;
+  /** @type {(word: number, ...bits: number[]) => number} */
+  const turned = (word, ...bits) => bits.reduce((all, by) => all ^ ((word >>> by) | (word << (32 - by))), 0);
+  const words = new Int32Array(64);
+  const padded = `${text.slice(0, 55)}\x80`;
+  for (let i = 0; i < padded.length; i++) words[i >> 2] |= padded.charCodeAt(i) << (24 - 8 * (i % 4));
+  words[15] = 8 * (padded.length - 1);
+  const start = primes.slice(0, 8).map((prime) => fraction(Math.sqrt(prime)));
+  const end = primes.reduce(([a, b, c, d, e, f, g, h], prime, i) => {
+    const [early, late] = [words[i - 15], words[i - 2]];
+    if (i >= 16)
+      words[i] =
+        words[i - 16] + words[i - 7] + (turned(early, 7, 18) ^ (early >>> 3)) + (turned(late, 17, 19) ^ (late >>> 10));
+    const sum = h + turned(e, 6, 11, 25) + ((e & f) ^ (~e & g)) + fraction(Math.cbrt(prime)) + words[i];
+    return [(sum + turned(a, 2, 13, 22) + ((a & b) ^ (a & c) ^ (b & c))) | 0, a, b, c, (d + sum) | 0, e, f, g];
+  }, start);
+  return end.map((word, i) => ((word + start[i]) >>> 0).toString(16).padStart(8, "0")).join("");
+}
