@@ -44,7 +44,7 @@ install() {
     $is_alike || $portable || continue
     [ "$size" -lt 20000000 ] || echo "fetching ${path##*/} ($((size / 1000000)) MB) from ${address%/*} …"
     mkdir -p "$part/${path%/*}"
-    fetch "$path" "$size" || true
+    fetch "$path" "$size" 2>/dev/null || true
     [[ $({ sha256sum || shasum -a 256; } 2>/dev/null <"$part/$path") = "$hash"* ]] ||
       fail "$path has arrived damaged or in part, so nothing is installed. Check the network and the disk, and run the line again."
     chmod "$mode" "$part/$path"

@@ -43,7 +43,7 @@ const card = page.locator("#tab");
 const press = (name, on = page) => on.getByRole("button", { name, exact: true }).click();
 const shoot = (name, on = page) => on.screenshot({ path: `${lab.REPOSITORY}/verticles/app/target/page/${name}.png` });
 const completions = [];
-page.on("request", (request) => request.url().endsWith("/completions") && completions.push(request.url()));
+page.on("request", (request) => /\/kept-\w+$/.test(request.url()) && completions.push(request.url()));
 page.on("console", (line) => line.text().includes("Content Security") && Tab.errors.push(line.text()));
 
 after(async () => {

@@ -673,6 +673,7 @@ class HouseTest {
         may(
                 "verticles.install",
                 "verticles.bus",
+                "verticles.peer",
                 "verticles.membership",
                 "verticles.order",
                 "verticles.service",
@@ -683,6 +684,7 @@ class HouseTest {
         may(
                 "verticles.api.kept",
                 "verticles.api.http",
+                "verticles.peer",
                 "verticles.api.routing",
                 "verticles.bus",
                 "verticles.client",
@@ -987,7 +989,10 @@ class HouseTest {
                 alone(
                         "image decoding",
                         under("javax.imageio")
-                                .or(under("java.awt").and(under("java.awt.geom").negate())),
+                                .or(under("java.awt")
+                                        .and(under("java.awt.geom")
+                                                .or("java.awt.Shape"::equals)
+                                                .negate())),
                         "verticles.image"),
                 alone("webrtc-java", under("dev.onvoid"), "verticles.torrent.webrtc"),
                 alone("PDFBox", under("org.apache.pdfbox").or(under("org.apache.fontbox")), "verticles.document"),

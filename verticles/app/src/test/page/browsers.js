@@ -11,7 +11,14 @@ const PAGE = new URL("../../../../api/src/main/resources/page/", import.meta.url
 const NAMED = /Safari ([\d.]+), Chrome (\d+) (?:and|or) Firefox (\d+)/g;
 
 /** The page works without these. */
-const OPTIONAL = ["imageSmoothingQuality", "deviceMemory", "requestAdapter", "isFallbackAdapter", "field-sizing", "resize"];
+const OPTIONAL = [
+  "imageSmoothingQuality",
+  "deviceMemory",
+  "requestAdapter",
+  "isFallbackAdapter",
+  "field-sizing",
+  "resize",
+];
 /** Methods of the page's own objects. */
 const OWN = ["draw"];
 

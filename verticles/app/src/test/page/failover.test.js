@@ -6,6 +6,7 @@ import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { Device, testMishaps } from "./device.js";
 import { inspect, inspectPhone, PHONE, repository } from "./inspect.js";
+import { steer } from "./steering.js";
 import { invitation, pageAddress, shoal } from "./swarm.js";
 
 const END_OF_TURN = 2;
@@ -24,9 +25,7 @@ const address = await pageAddress(member);
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
 page.setDefaultTimeout(120_000);
 const steering = { temperature: 0, max_tokens: 100, logit_bias: { [END_OF_TURN]: -100 } };
-await page.route("**/completions", (route) =>
-  route.continue({ postData: { ...route.request().postDataJSON(), ...steering } }),
-);
+await steer(page, () => ({ ...steering }));
 
 after(async () => {
   await page.screenshot({ path: `${repository}/target/page/failover.png` });
@@ -70,13 +69,11 @@ test("a phone goes on alone in mid-answer, and opens without a network", async (
 
   await phone.press("Chat");
   await phone.page.getByLabel("Model", { exact: true }).selectOption(basename(model));
-  await phone.context.route("**/completions", (route) =>
-    route.continue({ postData: { ...route.request().postDataJSON(), ...steering, max_tokens: 4000 } }),
-  );
+  await steer(phone.page, () => ({ ...steering, max_tokens: 4000 }));
   const reply = await phone.send("Tell a long story.");
   await reply.locator(".answer", { hasText: /^.{20}/s }).waitFor();
   member.kill("SIGKILL");
-  await reply.getByText(/This device went on with .*Its bits differ from the swarm's. Loading/).waitFor();
+  await reply.getByText(/This device went on with .*Loading/).waitFor();
   const begun = (await reply.locator(".answer").innerText()).trim();
   await reply.locator(".answer", { hasText: new RegExp(`^.{${begun.length + 40}}`, "s") }).waitFor();
   await phone.press("Stop");

@@ -7,6 +7,7 @@ import { createServer } from "node:http";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { inspectPhone, repository } from "./inspect.js";
+import { steer } from "./steering.js";
 import { invite, ownPage, pageAddress, shoal } from "./swarm.js";
 
 const [browserPath, seeingModel] = process.argv.slice(2);
@@ -39,9 +40,7 @@ const browser = await chromium.launch({ executablePath: browserPath, args: ["--d
 const address = await pageAddress(up);
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
 page.setDefaultTimeout(120_000);
-await page.route("**/completions", (route) =>
-  route.continue({ postData: { ...route.request().postDataJSON(), grammar: 'root ::= "a"' } }),
-);
+await steer(page, () => ({ grammar: 'root ::= "a"' }));
 const row = page.locator("#stored li");
 const field = page.getByLabel("Get a model");
 
@@ -73,6 +72,8 @@ test("a swarm without a model is no problem, and suggests some", async () => {
   await suggestions.first().waitFor();
   assert.match(await suggestions.first().innerText(), /^fits on desk.* tokens\/s/);
   assert.match(await suggestions.last().innerText(), /^needs .* more memory/);
+  assert.match(await page.locator("#picks").innerText(), /To chat.*context.*reads.*writes.*To code.*For pictures/s);
+  await inspectPhone(page, "picks");
   await field.fill("Smol");
   await press(/^smollm2:1.7b/);
   assert.equal(await field.inputValue(), "smollm2:1.7b");
@@ -117,8 +118,19 @@ test("a model loads when it is asked, and is unloaded and deleted", async () => 
   await press("Close");
 });
 
-test("a picture reaches a model with vision", async () => {
-  assert.deepEqual(await once(shoal("pull", seeingModel), "exit"), [0, null]);
+test("only the machine's user adds a local file, and a picture reaches that model", async () => {
+  await press("Models");
+  await field.fill(seeingModel);
+  await press("Pull");
+  await page.locator("#models-trouble", { hasText: /\w/ }).waitFor();
+  assert.equal(await row.getByText("seeing.gguf").count(), 0);
+  await page.goto("about:blank");
+  await page.goto(await ownPage());
+  await press("Models");
+  await field.fill(seeingModel);
+  await press("Pull");
+  await row.getByText(/on desk/).waitFor();
+  await press("Close");
   await press("New chat");
   await page.getByText("seeing.gguf is not loaded.").waitFor();
   const buffer = await page.locator("h1 img").screenshot();

@@ -4,9 +4,11 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { basename } from "node:path";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { inspect, inspectPhone, repository } from "./inspect.js";
+import { isQuestion, steer } from "./steering.js";
 import { invite, ownPage, pageAddress, shoal } from "./swarm.js";
 
 const KEY = "a key that the page must know";
@@ -53,9 +55,7 @@ page.on("console", (line) => line.text().includes("Content Security") && faults.
 
 /** These fields are added to the page's requests, so that the real model writes what a step needs. */
 let steering = {};
-await page.route("**/completions", (route) =>
-  route.continue({ postData: { ...route.request().postDataJSON(), temperature: 0, ...steering } }),
-);
+await steer(page, () => ({ temperature: 0, ...steering }));
 
 after(async () => {
   up.kill("SIGKILL");
@@ -157,6 +157,10 @@ test("an edited question is asked again, and the gauge has the server's count", 
   await button("Save").click();
   await page.reload();
   await reply.getByText("It is Rome.").waitFor();
+  await button("Earlier version").first().click();
+  await reply.getByText("Paris").waitFor();
+  await button("Later version").first().click();
+  await reply.getByText("It is Rome.").waitFor();
 });
 
 test("text files go with a question, and other files are refused with the reason", async () => {
@@ -172,7 +176,7 @@ test("text files go with a question, and other files are refused with the reason
     file("d.png", readFileSync("invitation.png"), "image/png"),
   ]);
   await page.locator("#not-attached", { hasText: /c.zip is .*d.png: This model takes no pictures/ }).waitFor();
-  const request = page.waitForRequest("**/completions");
+  const request = page.waitForRequest(isQuestion);
   await ask("Who?", { grammar: 'root ::= "She."' });
   assert.equal(
     (await request).postDataJSON().messages.at(-1).content,
@@ -198,7 +202,7 @@ test("Escape stops an answer, and it goes on after a reload", async () => {
   await page.reload();
   assert.equal(await reply.locator(".answer").innerText(), before);
   await page.locator("#send:enabled").waitFor();
-  const request = page.waitForRequest("**/completions");
+  const request = page.waitForRequest(isQuestion);
   await button("Continue").press("Enter");
   assert.equal((await request).postDataJSON().continue_final_message, true);
   await awaitGrowth(20);
@@ -282,10 +286,24 @@ test("another model is chosen, and tells when its context is full", async () => 
 
   await button("New chat").click();
   await ask("Once upon a time ".repeat(200));
-  await reply.getByText("Start a new chat").waitFor();
+  await reply.getByText("This message is too long for this model.").waitFor();
   await ask("Once upon a time", { stop: "." });
   await reply.getByText("lived in a small town").waitFor();
   await page.locator("#summary", { hasText: /^8 layers/ }).waitFor({ state: "attached" });
+});
+
+test("a long conversation goes on, and shows what the model no longer sees", async () => {
+  await page.getByLabel("Model", { exact: true }).selectOption(basename(model));
+  await page.evaluate(() => localStorage.setItem("shoal.num_ctx", "128"));
+  await page.reload();
+  for (const text of ["My cat sleeps all day. ".repeat(12), "What is the capital of Spain?"]) {
+    await page.getByLabel("Message", { exact: true }).fill(text);
+    await button("Send").click();
+    await button("Retry").waitFor();
+  }
+  assert.match(await reply.innerText(), /Madrid/);
+  assert.match(await page.locator("article:has(.unseen) + article").innerText(), /Spain/);
+  await inspectPhone(page, "unseen");
 });
 
 test("a conversation is deleted", async () => {

@@ -7,15 +7,14 @@ import { resolve } from "node:path";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { inspectPhone, PHONE } from "./inspect.js";
+import { steeringScript } from "./steering.js";
 import { ownPage, pageAddress, shoal } from "./swarm.js";
 import { firefox, webKit } from "./webdriver.js";
 
 /** @import { Page } from "playwright-core" */
 
 /** Makes a small model's answers short, and the same in every run. */
-const STEERING = `const send = window.fetch;
-  window.fetch = (url, init) => send(url, String(url).endsWith("/completions")
-    ? { ...init, body: JSON.stringify({ ...JSON.parse(init.body), temperature: 0, max_tokens: 24, stop: "." }) } : init);`;
+const STEERING = steeringScript({ temperature: 0, max_tokens: 24, stop: "." });
 
 /** @type {(on: Page, name: string) => Promise<void>} */
 const press = (on, name) => on.getByRole("button", { name, exact: true }).click();
@@ -84,30 +83,29 @@ test("the machine's user adds a person, who joins and may chat but not manage mo
   phone.setDefaultTimeout(120_000);
   await phone.addInitScript(STEERING);
   await phone.goto(link);
-  await phone.locator("#steps").waitFor();
-  await phone.getByText("Go on without encryption").click();
-  await phone.getByLabel("Name of this device").fill("Old phone");
-  await press(phone, "Join");
+  await phone.locator("#plain").click();
   await phone.locator("#send:enabled").waitFor();
   assert.equal(await phone.evaluate(() => isSecureContext || location.hash), "");
-  await own.locator("#people li", { hasText: "Old phone" }).waitFor();
+  await own.locator("#people li", { hasText: "Lock out" }).waitFor();
   await phone.locator("#me", { hasText: "Zoë <b>" }).waitFor({ state: "attached" });
-  await press(phone, "Models");
-  await phone.locator("#stored li").waitFor();
-  assert.deepEqual(await phone.locator("#models-dialog button:visible").allInnerTexts(), ["Close"]);
-  await press(phone, "Close");
+  for (const view of ["Menu", "Chat"]) {
+    await press(phone, view);
+    assert.doesNotMatch(await phone.locator("body").innerText(), /swarm|token|layer|prompt|gguf|Q\d_|pull|coordinat/i);
+    await inspectPhone(phone, `plain-${view}`);
+  }
 });
 
 test("a used link is no trouble where it was used, and elsewhere the key can be pasted instead", async () => {
-  const used = link.replace("/join#", "/#join=");
-  await phone.goto(used);
-  await press(phone, "Join");
-  await phone.locator("#join-dialog").waitFor({ state: "hidden" });
+  await phone.goto(link);
+  await phone.locator("#send:enabled").waitFor();
   const key = await phone.evaluate(() => localStorage.getItem("shoal.key") ?? "");
   assert.equal(await phone.locator("dialog[open]").count(), 0);
 
   await phone.evaluate(() => localStorage.clear());
-  await phone.reload();
+  await phone.goto(link);
+  await phone.getByText("This link has been used").waitFor();
+  await inspectPhone(phone, "spent");
+  await phone.goto(new URL("/", link).href);
   await phone.getByLabel("Link or key", { exact: true }).fill(`Here it is: ${link}.`);
   await press(phone, "Connect");
   await press(phone, "Join");
@@ -121,13 +119,15 @@ test("a used link is no trouble where it was used, and elsewhere the key can be 
 test("a scan is refused, and so is a question after the day's tokens", async () => {
   await phone.setInputFiles("#files", "scan.pdf");
   await phone.locator("#not-attached", { hasText: /^scan.pdf .*no text/ }).waitFor();
-  const limit = (/** @type {string} */ tokens) =>
-    once(shoal("people", "set", "Zoë <b>", "--daily-tokens", tokens), "exit");
-  await limit("1");
+  await press(own, "Limit and rights of Zoë <b>");
+  await own.getByLabel("Tokens a day").fill("1");
+  await inspectPhone(own, "rights");
+  await press(own, "Save");
+  await own.getByText("at most 1 a day").waitFor();
   await phone.getByLabel("Message", { exact: true }).fill("Hello");
   await press(phone, "Send");
   await press(phone, "Retry");
-  await phone.getByText("More come at midnight.").waitFor();
+  await phone.getByText("More comes at midnight.").waitFor();
 });
 
 for (const [name, start] of Object.entries({ Firefox: firefox, WebKit: webKit })) {
@@ -140,7 +140,6 @@ for (const [name, start] of Object.entries({ Firefox: firefox, WebKit: webKit })
     context.after(browser.close);
     await browser.send("Navigate", { url });
     await browser.click('//section[not(@hidden)]/a[@id="plain"]');
-    await browser.click('//dialog[@open]//button[.="Join"]');
     await browser.find(`//*[@id="me"][.="${name}"]`);
     await browser.send("ExecuteScript", {
       script: `${STEERING}document.querySelector("#files").hidden = false`,
@@ -159,9 +158,9 @@ for (const [name, start] of Object.entries({ Firefox: firefox, WebKit: webKit })
 }
 
 // With the last person, the page would close to the network altogether.
-test("a removed person is told once, and the page then asks no more", async () => {
+test("a lost phone is locked out and told once, and the page then asks no more", async () => {
   own.once("dialog", (dialog) => dialog.accept());
-  await press(own, "Remove Zoë <b>");
+  await own.getByRole("button", { name: /^Lock out .* of Zoë/ }).click();
   await phone.locator("#key-refused", { hasText: "no longer works. Ask whoever runs Shoal" }).waitFor();
   await press(phone, "Close");
   let asked = 0;
@@ -171,6 +170,10 @@ test("a removed person is told once, and the page then asks no more", async () =
   await inspectPhone(phone, "removed");
   assert.deepEqual([asked, await phone.locator("dialog[open]").count()], [0, 0]);
   await phone.close();
+  await inspectPhone(own, "devices");
+  own.once("dialog", (dialog) => dialog.accept());
+  await press(own, "Remove Zoë <b>");
+  await own.locator("#people li", { hasText: "Zoë" }).waitFor({ state: "detached" });
 });
 
 test("the page opens when its machine is dead", async () => {

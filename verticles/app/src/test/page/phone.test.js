@@ -1,6 +1,7 @@
 // The page at a phone's size, with two scripted machines that die, fall silent or are upgraded. PageIT runs this.
 
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { after, afterEach, beforeEach, test as unbounded } from "node:test";
 import { chromium, devices } from "playwright-core";
@@ -62,7 +63,7 @@ async function store(storage) {
 }
 
 async function open(fragment = "") {
-  await store({ "shoal.key": KEY });
+  await store({ "shoal.key": KEY, "shoal.details": "true" });
   await page.goto(desk.origin + fragment);
   await page.waitForFunction(() => localStorage.getItem("shoal.origins"));
 }
@@ -116,14 +117,12 @@ for (const [fault, strike] of Object.entries({
     const first = await halfAnswer();
     strike();
     const second = await attic.question();
-    assert.deepEqual(second.body, first.body);
-    assert.ok(Number.isInteger(second.body.seed));
+    assert.deepEqual([second.method, second.path], ["GET", first.path]);
     second.say("On");
-    await footer().getByText("Catching up with the text so far: 29 %").waitFor();
     assert.equal(await answer().innerText(), "One two");
     second.say("e two th", "ree");
     second.end();
-    await footer().getByText("went on at another machine").waitFor();
+    await footer().getByText("2 tokens").waitFor();
     assert.equal(await answer().innerText(), "One two three");
     await page.locator("#problem").waitFor({ state: "hidden" });
     assert.ok(page.url().startsWith(desk.origin));
@@ -133,20 +132,45 @@ for (const [fault, strike] of Object.entries({
   });
 }
 
-test("a successor that is not ready is asked again, and one that writes other words continues the shown ones", async () => {
+test("an answer goes on through another chat and a reload, until Stop", async () => {
+  await open();
+  const { path } = await halfAnswer();
+  await press("Menu");
+  await press("New chat");
+  await ask("Another one.");
+  const other = await desk.question();
+  other.say("Done");
+  await Promise.all([page.waitForRequest(`**${other.path}/stop`), other.end()]);
+  await page.reload();
+  const again = await desk.question();
+  assert.deepEqual([again.method, again.path], ["GET", path]);
+  again.say("One two three");
+  await press("Menu");
+  await inspectPhone(page, "writing");
+  await page.locator("#conversations [aria-current]", { hasText: "Tell a story." }).click();
+  await answer().getByText("One two three").waitFor();
+  assert.ok(!desk.requests.some(({ url }) => url === `${path}/stop`));
+  await Promise.all([page.waitForRequest(`**${path}/stop`), press("Stop")]);
+});
+
+test("a machine of the last release is asked in its own way", async () => {
+  desk.isOld = true;
+  await open();
+  assert.equal((await halfAnswer()).path, "/v1/chat/completions");
+});
+
+test("a successor that is not ready is asked again, and one without a copy continues the shown words", async () => {
+  attic.hasCopies = false;
   await open();
   await halfAnswer();
   desk.kill();
   (await attic.question()).refuse(503, "service_unavailable");
-  const differing = await attic.question();
-  differing.say("One", " too");
-  await differing.closed;
   const continued = await attic.question();
   assert.ok(continued.body.continue_final_message);
   assert.equal(continued.body.messages.at(-1)?.content, "One two");
   continued.say(" three");
   continued.end();
-  await footer().getByText("in other words").waitFor();
+  await footer().getByText("2 tokens").waitFor();
   assert.equal(await answer().innerText(), "One two three");
 });
 
@@ -156,7 +180,7 @@ test("the page waits while no machine answers, and gives a stranger no key", asy
   attic.isStranger = true;
   desk.kill();
   await footer()
-    .getByText(/Looking for another machine … \d/)
+    .getByText(/Waiting for Shoal … \d/)
     .waitFor();
   await inspectPhone(page, "searching");
   await desk.start();
@@ -202,10 +226,11 @@ test("the page says what it waits for, from before its scripts to a document's t
   hold("/page/main.js", readFileSync(`${files}/main.js`));
   hold("/v1/models", /** @type {object} */ (desk.answers["/v1/models"]));
   hold("/v1/shoal/documents", { text: "word ".repeat(100), pages: 1 });
+  await store({ "shoal.details": "true" });
   await page.goto(desk.origin, { waitUntil: "commit" });
   await page.getByText("Loading the page …").waitFor();
   release["/page/main.js"]();
-  await page.getByText("Asking the swarm for its models …").waitFor();
+  await page.getByText("Asking for the models …").waitFor();
   release["/v1/models"]();
   await page.locator("#send:enabled").waitFor();
   await page.setInputFiles("#files", { name: "long.pdf", mimeType: "", buffer: Buffer.from("%PDF-") });
@@ -217,13 +242,13 @@ test("the page says what it waits for, from before its scripts to a document's t
   await ask();
   await footer().getByText("Reading the conversation …").waitFor();
   (await desk.question()).refuse(400, "context_length_exceeded");
-  await footer().getByText("long.pdf is too long for what is left").waitFor();
+  await footer().getByText("long.pdf is too long for this model").waitFor();
 
   const unscripted = await browser.newPage({ javaScriptEnabled: false });
   for (const path of ["/", "/join"]) {
     await unscripted.goto(desk.origin + path);
     assert.match(await unscripted.locator("body").innerText(), /needs JavaScript/);
-    assert.doesNotMatch(await unscripted.locator("body").innerText(), /Loading the page|Looking for/);
+    assert.doesNotMatch(await unscripted.locator("body").innerText(), /Loading the page|One moment/);
   }
   await unscripted.close();
 });
@@ -233,11 +258,17 @@ test("a link leads through the certificate, moves on by itself, and is used only
   desk.answers["/v1/shoal/entrance"] = { secure: attic.origin, fingerprint: Array(32).fill("AB").join(":") };
   attic.answers["/v1/shoal/keys"] = { key: KEY, name: "Anna" };
   await page.goto(`${desk.origin}/join#ticket`);
+  await page.locator("#choices").waitFor();
+  assert.ok((await page.locator("body").innerText()).split(/\s+/).length <= 50);
+  assert.ok(await page.evaluate(() => document.documentElement.scrollHeight <= innerHeight));
+  assert.ok(desk.requests.some(({ url }) => url?.endsWith(`?link=${hash("sha256", "ticket")}`)));
+  await inspectPhone(page, "choices");
+  await press("Encrypt first");
   assert.match(await page.locator("#steps details[open]").innerText(), /^iPhone.*full trust/s);
   assert.equal(await page.locator("#plain").getAttribute("href"), "./#join=ticket");
   await inspectPhone(page, "join");
   await attic.start();
-  await page.waitForURL(`${attic.origin}/`);
+  await page.waitForURL(`${attic.origin}/#join=ticket`);
   await page.locator("#send:enabled").waitFor();
   await page.reload();
   await inspectPhone(page, "join-device");
@@ -316,6 +347,16 @@ test("the conversations and the export of the last release open whole", async ()
   assert.deepEqual(JSON.parse(readFileSync(await download.path(), "utf8")).conversations, conversations);
   assert.equal(await importFile(JSON.stringify(RELEASED.exported)), "Imported 0 conversations. 2 were here already.");
   await page.locator("#conversations [aria-current]", { hasText: "Zoë 🐟" }).click();
+  await answer().getByText("girl named Lena lived in a small town").waitFor();
+
+  await press("Retry");
+  const retried = await desk.question();
+  retried.say("Another story");
+  await Promise.all([page.waitForRequest("**/stop"), retried.end()]);
+  await page.reload();
+  await answer().getByText("Another story").waitFor();
+  await inspectPhone(page, "versions");
+  await press("Earlier version");
   await answer().getByText("girl named Lena lived in a small town").waitFor();
 });
 

@@ -4,14 +4,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
+import { steer } from "./steering.js";
 
 const [browserPath, api, folder] = process.argv.slice(2);
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
 page.setDefaultTimeout(240_000);
-await page.route("**/completions", (route) =>
-  route.continue({ postData: { ...route.request().postDataJSON(), temperature: 0, max_tokens: 40 } }),
-);
+await steer(page, () => ({ temperature: 0, max_tokens: 40 }));
 await page.goto(new URL("/", api).href);
 
 after(() => browser.close());

@@ -31,6 +31,8 @@ class Question {
    */
   constructor(body, response) {
     this.body = body;
+    this.path = response.req.url;
+    this.method = response.req.method;
     this.response = response;
     this.closed = new Promise((resolve) => response.on("close", resolve));
   }
@@ -66,6 +68,10 @@ export class Machine {
   hasPower = true;
   /** A stranger has got the machine's address, and allows no other origin. */
   isStranger = false;
+  /** Whether it has the answers that were asked for earlier, here or elsewhere. */
+  hasCopies = true;
+  /** Shoal 0.4 has no routes for kept answers. */
+  isOld = false;
   /** @type {{method?: string, url?: string, headers: IncomingMessage["headers"]}[]} */
   requests = [];
   /** @type {Record<string, object | string | number | Promise<object | string>>} The answers by path, before the page's files. A number is a proxy's status. */
@@ -116,8 +122,10 @@ export class Machine {
       const beat = setInterval(() => this.hasPower && response.write(`data: ${JSON.stringify(FEED)}\n\n`), 300);
       return response.on("close", () => clearInterval(beat));
     }
-    if (path === "/v1/chat/completions") {
-      this.#questions.push(new Question(/** @type {Question["body"]} */ (await json(request)), response));
+    if (path.endsWith("/stop") && !this.isOld) return response.end("{}");
+    const asks = request.method === "POST";
+    if (this.isOld ? path === "/v1/chat/completions" : path.includes("/streams/") && (asks || this.hasCopies)) {
+      this.#questions.push(new Question(/** @type {Question["body"]} */ (asks ? await json(request) : {}), response));
       return this.#news.emit("question");
     }
     const file = this.#files + ({ "/": "/index.html", "/join": "/join.html" }[path] ?? path.replace(/^\/page/, ""));

@@ -65,6 +65,7 @@ final class PhoneIT {
             assertEquals("is answered by 192.168.7.2", phone.awaitNext("is answered by"));
             desk.cut();
             desk.crash();
+            phone.tell("the desk is dead");
             System.out.println(phone.awaitNext("has its answer"));
             assertEquals("200", status("https://" + name + ".local:8443/v1/models", key), "another has the name");
 

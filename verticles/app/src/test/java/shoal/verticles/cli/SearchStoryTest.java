@@ -51,12 +51,15 @@ final class SearchStoryTest {
                     both.matches(
                             "(?s).*:4b [^\n]* alone, context \\d+k +about .*:8b [^\n]* fits on \\w+ \\+ \\w+, context 14k +about .*:14b [^\n]* needs 2.1 GB more memory.*"),
                     both);
-            String doctor = testbed.on("laptop").attempt("doctor").out();
+            String picks = testbed.on("laptop").command("search");
             assertTrue(
-                    doctor.lines()
-                            .limit(1)
-                            .anyMatch(line -> line.matches("qwen3:8b .* fits on \\w+ \\+ \\w+.* 7.2 GB of memory.*")),
-                    doctor);
+                    picks.matches(
+                            "(?s).*To chat: .*context \\d+k, reads about \\d+ and writes .*To code: .*For pictures: .*"),
+                    picks);
+            String doctor = testbed.on("laptop").attempt("doctor").out();
+            assertTrue(doctor.matches("\\S+:.* fits on .* 7.2 GB of memory(?s).*"), doctor);
+            String seeing = testbed.on("laptop").command("search", "vision");
+            assertTrue(seeing.contains("gemma3:4b") && !seeing.contains("gemma3:1b"), seeing);
             assertEquals(
                     2,
                     testbed.on("laptop")

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,9 @@ import shoal.codec.base.Machine;
  */
 final class NameAnswers implements Machine<NameAnswers.Input, NameAnswers.Packet> {
     static final InetSocketAddress GROUP = new InetSocketAddress(InetAddress.ofLiteral("224.0.0.251"), 5353);
+
+    /** Android asks here first, and waits two seconds if nobody answers. */
+    static final InetSocketAddress GROUP_V6 = new InetSocketAddress(InetAddress.ofLiteral("ff02::fb"), 5353);
 
     /** So long a resolver may keep the address of a machine that has died. */
     static final int TTL_SECONDS = 5;
@@ -61,16 +65,18 @@ final class NameAnswers implements Machine<NameAnswers.Input, NameAnswers.Packet
     }
 
     private final NameResponder.Names names;
-    private final Subnet subnet;
+    private final InetSocketAddress group;
+    private final Predicate<InetAddress> isNeighbour;
     private final List<Question> waiting = new ArrayList<>();
     private final Map<String, Long> multicastAt = new HashMap<>();
     private long dueNanos = Long.MAX_VALUE;
     private @Nullable Long heardNanos;
     private boolean gaveLast;
 
-    NameAnswers(NameResponder.Names names, Subnet subnet) {
+    NameAnswers(NameResponder.Names names, InetSocketAddress group, Predicate<InetAddress> isNeighbour) {
         this.names = names;
-        this.subnet = subnet;
+        this.group = group;
+        this.isNeighbour = isNeighbour;
     }
 
     @Override
@@ -81,7 +87,7 @@ final class NameAnswers implements Machine<NameAnswers.Input, NameAnswers.Packet
     @Override
     public List<Packet> handle(Input input, long nowNanos) {
         var out = new ArrayList<Packet>();
-        if (input instanceof Packet(InetSocketAddress from, ByteBuffer bytes) && subnet.contains(from.getAddress())) {
+        if (input instanceof Packet(InetSocketAddress from, ByteBuffer bytes) && isNeighbour.test(from.getAddress())) {
             try {
                 hear(from, Unpooled.wrappedBuffer(bytes), nowNanos, out);
             } catch (DecoderException | IndexOutOfBoundsException damaged) {
@@ -154,7 +160,7 @@ final class NameAnswers implements Machine<NameAnswers.Input, NameAnswers.Packet
         boolean mayMulticast = hasPaused(multicastAt.get(name), nowNanos);
         if (mayMulticast) {
             multicastAt.put(name, nowNanos);
-            out.add(new Packet(GROUP, reply(name, null)));
+            out.add(new Packet(group, reply(name, null)));
         }
         if (!mayMulticast || question.isLegacy() || (question.kind() & TOP_BIT) != 0) {
             out.add(new Packet(question.from(), reply(question.name(), question.isLegacy() ? question : null)));

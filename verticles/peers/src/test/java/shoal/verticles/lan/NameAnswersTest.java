@@ -46,7 +46,8 @@ final class NameAnswersTest {
                 number,
                 new NameAnswers(
                         new NameResponder.Names(address, number, "s-" + number + ".local", "s.local"),
-                        Subnet.of(address, 24)));
+                        NameAnswers.GROUP,
+                        Subnet.of(address, 24)::contains));
     }
 
     private static ByteBuffer question(String name, DnsRecordType type) throws Exception {

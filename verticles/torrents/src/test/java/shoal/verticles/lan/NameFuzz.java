@@ -31,7 +31,8 @@ public final class NameFuzz implements Fuzzed {
     }
 
     private NameAnswers responder(int number) {
-        return new NameAnswers(new NameResponder.Names(own, number, "s-2.local", "s.local"), subnet);
+        return new NameAnswers(
+                new NameResponder.Names(own, number, "s-2.local", "s.local"), NameAnswers.GROUP, subnet::contains);
     }
 
     @Override

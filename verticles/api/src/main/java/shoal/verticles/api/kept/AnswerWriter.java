@@ -68,7 +68,7 @@ final class AnswerWriter implements OnBehalf {
         last = Replies.object();
         server.post(transcript.path())
                 .compose(open -> {
-                    request = open;
+                    request = open.exceptionHandler(_ -> {});
                     return isCancelled
                             ? open.reset()
                             : open.putHeader(HEADER, secret)
@@ -91,7 +91,7 @@ final class AnswerWriter implements OnBehalf {
     void cancel() {
         isCancelled = true;
         if (request != null) {
-            request.exceptionHandler(_ -> {}).reset();
+            request.reset();
         }
     }
 

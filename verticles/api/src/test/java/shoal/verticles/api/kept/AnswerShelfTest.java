@@ -1,0 +1,55 @@
+package shoal.verticles.api.kept;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import shoal.verticles.api.http.ApiException;
+
+final class AnswerShelfTest {
+    private final AnswerShelf shelf = new AnswerShelf(100_000);
+
+    private KeptAnswer begin(String id, String user, int questionBytes) {
+        return shelf.add(new KeptAnswer(id, user, new Transcript("", new byte[questionBytes])));
+    }
+
+    private void finish(String id, String user, int letters) {
+        Transcript text = begin(id, user, 0).transcript();
+        text.content.repeat('a', letters);
+        text.end("{}", true);
+    }
+
+    private List<String> keptAfter(Duration time) {
+        shelf.tidy(System.nanoTime() + time.toNanos());
+        return shelf.all().stream().map(each -> each.id).toList();
+    }
+
+    @Test
+    void anAnswerWaitsForADay() {
+        finish("done", "ann", 1);
+        begin("running", "ann", 1);
+        assertEquals(List.of("done", "running"), keptAfter(Duration.ofHours(23)));
+        assertEquals(List.of("running"), keptAfter(Duration.ofHours(25)));
+    }
+
+    @Test
+    void whoHoldsMostMakesRoom() {
+        finish("ann's", "ann", 10_000);
+        finish("ben's first", "ben", 20_000);
+        finish("ben's second", "ben", 20_000);
+        assertEquals(List.of("ann's", "ben's second"), keptAfter(Duration.ZERO));
+    }
+
+    @Test
+    void aQuestionThatHasNoRoomIsRefusedAndCostsNoOther() {
+        for (int i = 0; i < AnswerShelf.MAX_RUNNING; i++) {
+            begin("a" + i, "ann", 0);
+        }
+        assertThrows(ApiException.class, () -> begin("one more", "ann", 0));
+        assertThrows(ApiException.class, () -> begin("large", "ben", 90_000));
+        begin("small", "ben", 0);
+        assertEquals(AnswerShelf.MAX_RUNNING + 1, keptAfter(Duration.ZERO).size());
+    }
+}

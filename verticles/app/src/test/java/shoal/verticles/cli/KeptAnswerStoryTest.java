@@ -1,0 +1,111 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
+import tools.jackson.databind.JsonNode;
+
+@Tag("stories")
+final class KeptAnswerStoryTest {
+    private static final String KEY = "X-Api-Key";
+    private static final String QUESTION =
+            "{\"prompt\":\"Once\",\"max_tokens\":480,\"ignore_eos\":true,\"temperature\":1,\"seed\":7}";
+
+    @Test
+    void anAnswerOutlivesItsClientAndItsMachineAndIsChargedOnce(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.story(directory)) {
+            Computer desk = testbed.on("desk").up(Checkout.MODEL.toString(), Checkout.WITHOUT_DRAFTS);
+            Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
+            String ann = desk.command("people", "add", "Ann", "--key");
+            String ben = desk.command("people", "add", "Ben", "--key");
+            laptop.awaitOutput("Ben", "people");
+            List<JsonNode> expected = events(desk.request("POST", path(1), QUESTION, KEY, ben));
+            assertEquals(text(expected), text(events(desk.request("POST", path(1), QUESTION, KEY, ben))));
+            long price = expected.getLast().at("/usage/total_tokens").asLong();
+            assertEquals(price, used(desk, ben), "a repeated request is the same answer");
+
+            leaveAfterFirstWords(question(desk, 2), ann);
+            leaveAfterFirstWords(HttpRequest.newBuilder(laptop.page().resolve(path(2))), ann);
+            desk.crash();
+            Testbed.await(() -> used(laptop, ann) > 0, () -> "nobody goes on unasked");
+            List<JsonNode> found = events(laptop.request("GET", path(2), "", KEY, ann));
+
+            assertEquals(text(expected), text(found));
+            assertTrue(used(laptop, ann) <= price);
+
+            assertEquals(404, laptop.request("GET", path(2), "", KEY, ben).statusCode());
+            assertEquals(
+                    403,
+                    laptop.request("POST", path(2) + "/copy", "{}", KEY, ann).statusCode());
+            leaveAfterFirstWords(question(laptop, 4), ann);
+            assertEquals(
+                    200,
+                    laptop.request("POST", path(4) + "/stop", "{}", KEY, ann).statusCode());
+            assertEquals("", text(events(laptop.request("GET", path(4), "", KEY, ann))));
+            assertEquals(
+                    200,
+                    laptop.request("POST", path(3) + "/stop", "{}", KEY, ann).statusCode());
+            assertEquals(
+                    "stopped",
+                    events(laptop.request("POST", path(3), QUESTION, KEY, ann))
+                            .getFirst()
+                            .at("/error/code")
+                            .asString(),
+                    "a stop may overtake its question");
+        }
+    }
+
+    private static String path(int number) {
+        return "/v1/shoal/streams/kept-" + String.valueOf(number).repeat(32);
+    }
+
+    private static HttpRequest.Builder question(Computer machine, int number) {
+        return HttpRequest.newBuilder(machine.page().resolve(path(number)))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(QUESTION));
+    }
+
+    private static void leaveAfterFirstWords(HttpRequest.Builder request, String key) throws Exception {
+        try (HttpClient http = HttpClient.newBuilder()
+                        .version(HttpClient.Version.HTTP_1_1)
+                        .build();
+                Stream<String> lines = http.send(request.header(KEY, key).build(), HttpResponse.BodyHandlers.ofLines())
+                        .body()) {
+            assertTrue(lines.anyMatch(line -> line.contains("delta")));
+        }
+    }
+
+    private static long used(Computer machine, String key) {
+        return Checkout.JSON
+                .readTree(machine.request("GET", "/v1/shoal/me", "", KEY, key).body())
+                .required("tokens_today")
+                .asLong();
+    }
+
+    private static List<JsonNode> events(HttpResponse<String> stream) {
+        assertTrue(stream.body().endsWith("data: [DONE]\n\n"), stream.body());
+        return stream.body()
+                .lines()
+                .filter(line -> line.startsWith("data: {"))
+                .map(line -> Checkout.JSON.readTree(line.substring("data: ".length())))
+                .toList();
+    }
+
+    private static String text(List<JsonNode> events) {
+        return events.stream()
+                .map(each -> each.at("/choices/0/delta/content").asString(""))
+                .collect(Collectors.joining());
+    }
+}
