@@ -106,6 +106,12 @@ async function refresh() {
   });
 }
 
+/** @param {string} id the type of its weights is shown to those who only chat where it tells two models apart */
+function label(id) {
+  const short = (/** @type {string} */ name) => name.replace(/([-_.:](i?q\d\w*|b?f\d\d))?(\.gguf)?$/i, "");
+  return worded(models.filter((each) => short(each.id) === short(id)).length > 1 ? id : short(id), id);
+}
+
 function show() {
   const chosen = chosenModel();
   const names = choices()
@@ -113,7 +119,7 @@ function show() {
     .sort((a, b) => a.localeCompare(b));
   update(
     picker,
-    names.map((id) => element("option", { value: id }, id)),
+    names.map((id) => element("option", { value: id }, label(id))),
   );
   picker.hidden = !chosen;
   if (chosen && picker.value !== chosen.id) picker.value = chosen.id;
@@ -134,7 +140,7 @@ function hint(model) {
     return models.length
       ? "No model here writes text."
       : `There is no model yet.${me?.may_manage === false ? " Ask whoever runs Shoal to get one." : ""}`;
-  const name = model.id;
+  const name = label(model.id);
   if (!model.takesRequests) return `${name} is not ready yet.`;
   if (!chats(model))
     return `${name} ${worded("does not chat", "has no chat template")}, so it continues your text. Try "Once upon a time".`;
