@@ -16,6 +16,7 @@ export async function inspect(page, name) {
     "axe.run({ resultTypes: ['violations'] }).then((all) => all.violations.map((one) => one.id + one.nodes[0].html))",
   );
   assert.deepEqual(violations, []);
+  assert.deepEqual(await page.locator("[hidden]:visible").allTextContents(), [], "a style shows what is hidden");
 }
 
 /** @type {import("playwright-core").BrowserContextOptions} */

@@ -68,6 +68,8 @@ test("Chromium can install the page", async () => {
 test("the machine's user adds a person, who joins and may chat but not manage models", async () => {
   await own.setContent("<p>The harbour opens at nine. The ferry is called Marigold.</p>");
   await own.pdf({ path: "ferry.pdf" });
+  await own.setContent(`<p>Monday</p>${"<br>".repeat(70)}<p>Tuesday</p>`);
+  await own.pdf({ path: "pages.pdf" });
   await own.setContent('<img src="page/icon-192.png">');
   await own.pdf({ path: "scan.pdf" });
   await own.reload();
@@ -114,6 +116,18 @@ test("a used link is no trouble where it was used, and elsewhere the key can be 
   await phone.getByLabel("Link or key", { exact: true }).fill(key);
   await press(phone, "Connect");
   await phone.locator("#send:enabled").waitFor();
+});
+
+test("a person sees the text that the model will get, and chooses pages", async () => {
+  await phone.setInputFiles("#files", "pages.pdf");
+  await press(phone, "pages.pdf");
+  await phone.locator("#document-text", { hasText: /Monday.*Tuesday/s }).waitFor();
+  await inspectPhone(phone, "document");
+  await phone.getByLabel("Pages", { exact: true }).fill("2");
+  await press(phone, "Use these");
+  await phone.locator("#document-text", { hasText: "Tuesday", hasNotText: "Monday" }).waitFor();
+  await press(phone, "Done");
+  await press(phone, "Remove pages.pdf");
 });
 
 test("a scan is refused, and so is a question after the day's tokens", async () => {

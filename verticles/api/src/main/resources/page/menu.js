@@ -93,7 +93,7 @@ export class Menu {
       { "data-id": id },
       button(title, () => this.#open(id), { "aria-current": String(isOpen) }),
       button("×", remove, { "aria-label": `Delete ${title}` }),
-      isAnswering && !isOpen ? element("small", {}, "is being answered …") : "",
+      isAnswering && !isOpen ? element("small", { class: "answering" }, "is being answered …") : "",
       isOpen
         ? element(
             "small",
