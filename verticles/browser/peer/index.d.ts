@@ -182,7 +182,7 @@ export interface PrefillOptions {
   timeoutMs?: number;
 }
 
-/** One thing that a layer remembers of positions first..end-1, in the layout of docs/operate/KEPT-PREFIXES.md. */
+/** One thing that a layer remembers of positions first..end-1, in the layout of docs/internals/FORMATS.md. */
 export interface StatePart {
   layer: number;
   /** Counts over the whole model. Most models have one part in each layer: its keys and values. */

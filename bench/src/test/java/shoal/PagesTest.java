@@ -67,7 +67,7 @@ class PagesTest {
 
     @Test
     void theTableOfRightsNamesTheStreamsThatEachRightAdds() throws IOException {
-        String page = page("docs/operate/MEMBERSHIP.md");
+        String page = page("docs/internals/FORMATS.md");
         for (Right right : Right.values()) {
             String row = page.lines()
                     .filter(line -> line.startsWith("| `" + right.text() + "` |"))
@@ -140,13 +140,14 @@ class PagesTest {
     }
 
     @Test
-    void theReadmeLinksToEveryPage() throws IOException {
-        String readme = page("README.md");
+    void theIndexLinksToEveryPage() throws IOException {
+        String readme = page("docs/README.md");
         List<Path> unlisted = pages().stream()
                 .filter(page -> page.startsWith(ROOT.resolve("docs"))
+                        && !page.endsWith("docs/README.md")
                         && !page.getParent().endsWith("adr")
                         && !page.startsWith(ROOT.resolve("docs/examples")))
-                .map(ROOT::relativize)
+                .map(ROOT.resolve("docs")::relativize)
                 .filter(page -> !readme.contains("(" + page.toString().replace('\\', '/') + ")"))
                 .toList();
         assertEquals(List.of(), unlisted);

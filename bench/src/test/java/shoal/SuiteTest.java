@@ -74,14 +74,15 @@ class SuiteTest {
 
     @Test
     void eachCommandAndFeatureOfTheReadmeIsAListedPromise() throws IOException {
-        String readme = Files.readString(ROOT.resolve("README.md")).replaceAll("\\]\\([^)]*\\)|[\\[*`]", "");
+        String readme = (Files.readString(ROOT.resolve("README.md")) + Files.readString(ROOT.resolve("docs/README.md")))
+                .replaceAll("\\]\\([^)]*\\)|[\\[*`]", "");
         List<String> listed = found("^([^#\\s].*)", promises).toList();
         assertEquals(
                 List.of(),
                 listed.stream().filter(words -> !readme.contains(words)).toList(),
                 "not in the README");
 
-        String table = readme.substring(readme.indexOf("## How it works"), readme.indexOf("## The manual"));
+        String table = readme.substring(readme.indexOf("## What Shoal does"), readme.indexOf("## Use it"));
         List<String> made = Stream.concat(
                         found("^((?:\\./)?shoal [^#\n]*)", readme),
                         found("^\\| \\w[^|]*\\|(.*)\\|", table)

@@ -1,4 +1,4 @@
-// Follows /v1/shoal/events, whose fields docs/operate/PAGE-ROUTES.md explains.
+// Follows /v1/shoal/events, whose fields docs/embed/PAGE-ROUTES.md explains.
 
 import { events, Refusal } from "./api.js";
 import { check, isLost, wayNews } from "./machine-choice.js";

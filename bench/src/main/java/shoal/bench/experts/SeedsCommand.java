@@ -12,7 +12,7 @@ import shoal.bench.serving.Healing;
 @Command(
         name = "seeds",
         description =
-                "The four targets of Shoal's first design, for nodes and for tabs: an expert from a peer, prefetch hits, healing, remote prefill.")
+                "Four figures, for nodes and for tabs: an expert from a peer, prefetch hits, healing, remote prefill.")
 public final class SeedsCommand extends PartsCommand {
     @Option(
             names = "--parts",

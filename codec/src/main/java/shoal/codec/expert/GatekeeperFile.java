@@ -8,7 +8,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.MalformedException;
 
-/** The bytes of trained clusters; docs/operate/EXPERT-OFFLOADING.md has the format. */
+/** The bytes of trained clusters; docs/internals/FORMATS.md has the format. */
 public final class GatekeeperFile {
     private static final int MAGIC = 0x53474b31; // SGK1
     private static final int MOST_EXPERTS = 1 << 20;

@@ -10,7 +10,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.pipeline.LinkTimes;
 
-/** Predicts the time of an answer's token and of a prompt's near the start of a sequence, from the nodes' own speeds and the links between them (docs/operate/PLACEMENT.md). */
+/** Predicts the time of an answer's token and of a prompt's near the start of a sequence, from the nodes' own speeds and the links between them. */
 final class GroupCost {
     /** Members of equal speed still finish a step at different times, and each repeats the norms. */
     private static final double STRAGGLING = 1.08;

@@ -21,7 +21,8 @@ import shoal.codec.metainfo.Bencode;
 
 /**
  * A node of the Mainline DHT. It keeps a routing table for each address family (BEP 32), answers others, and looks up
- * and announces the torrents that it tracks, periodically.
+ * and announces the torrents that it tracks, periodically. It puts no items of its own (BEP 44): a link names a model's bytes, and an item that could change
+ * them would add a key to trust.
  */
 public final class MainlineNode implements Machine<MainlineNode.Input, MainlineNode.Effect> {
     private static final long SECOND = 1_000_000_000L;

@@ -20,7 +20,7 @@ import shoal.codec.wire.Right;
 
 /**
  * Who belongs to a swarm and who may change that, as follows from its {@link SwarmRecords}. Machines that have the same records come to the
- * same result, in whatever order those came and whatever their clocks say. docs/operate/MEMBERSHIP.md has the rules.
+ * same result, in whatever order those came and whatever their clocks say. docs/internals/FORMATS.md has the rules.
  */
 public final class Administration {
     private static final int MAX_BYTES = Frame.RosterNews.MAX_BYTES * 3 / 4;

@@ -1,5 +1,5 @@
 /**
- * A swarm's membership: invitation codes, signed memberships, and the owner's roster. docs/operate/MEMBERSHIP.md has the formats.
+ * A swarm's membership: invitation codes, signed memberships, and the owner's roster. docs/internals/FORMATS.md has the formats.
  */
 @NullMarked
 package shoal.codec.member;

@@ -1,4 +1,4 @@
-/** The people whom a swarm serves: their keys, their rights and their use of it. docs/operate/MEMBERSHIP.md has the formats. */
+/** The people whom a swarm serves: their keys, their rights and their use of it. docs/internals/FORMATS.md has the formats. */
 @NullMarked
 package shoal.codec.people;
 

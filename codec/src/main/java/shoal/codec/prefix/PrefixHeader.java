@@ -12,7 +12,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
 /**
- * The start of a prefix file, which fixes where everything else lies (docs/operate/KEPT-PREFIXES.md). The parts follow it in order.
+ * The start of a prefix file, which fixes where everything else lies (docs/internals/FORMATS.md). The parts follow it in order.
  * Each has a CRC-32C for each of its blocks, and then these blocks: its pages, then its snapshots.
  *
  * @param snapshots the lengths, ascending, at which the file has the states that cannot be cut

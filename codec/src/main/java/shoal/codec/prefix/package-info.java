@@ -1,4 +1,4 @@
-/** Kept prefixes and remote prefill: the file's header, the messages, and the choices (docs/operate/KEPT-PREFIXES.md). */
+/** Kept prefixes and remote prefill: the file's header, the messages, and the choices (docs/internals/FORMATS.md). */
 @NullMarked
 package shoal.codec.prefix;
 

@@ -4,7 +4,7 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * What a request may use, and which of these exclude each other. Where two do, the one that is listed first stays. docs/operate/SCHEDULING.md
+ * What a request may use, and which of these exclude each other. Where two do, the one that is listed first stays. docs/embed/PROMPTS.md
  * has this as a table, which a test holds against it.
  */
 public enum RequestFeature {

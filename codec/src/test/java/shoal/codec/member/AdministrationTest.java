@@ -26,7 +26,7 @@ import shoal.codec.sim.SeedSource;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
-/** The rules of docs/operate/MEMBERSHIP.md, by example and in swarms that are split at random. */
+/** The rules of docs/internals/FORMATS.md, by example and in swarms that are split at random. */
 @Tag("serving-seeds")
 class AdministrationTest {
     private static final List<TestKey> KEYS =

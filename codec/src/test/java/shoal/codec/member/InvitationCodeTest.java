@@ -29,7 +29,7 @@ final class InvitationCodeTest {
 
     @Test
     void readsTheExampleOfItsPage() throws IOException {
-        String page = Files.readString(Path.of(System.getProperty("shoal.repository"), "docs/operate/MEMBERSHIP.md"));
+        String page = Files.readString(Path.of(System.getProperty("shoal.repository"), "docs/internals/FORMATS.md"));
         assertTrue(page.contains(CODE.text()), CODE.text());
     }
 

@@ -25,7 +25,7 @@ class RequestFeatureTest {
                 .map(RequestFeatureTest::name)
                 .collect(Collectors.joining(", "));
         String row = "\n| " + name(feature) + " | " + (excluded.isEmpty() ? "–" : excluded) + " |";
-        assertTrue(Files.readString(DOCS.resolve("operate/SCHEDULING.md")).contains(row), row);
+        assertTrue(Files.readString(DOCS.resolve("embed/PROMPTS.md")).contains(row), row);
     }
 
     /** The constant for KV backups has the name under which it was released. */

@@ -13,7 +13,7 @@ import shoal.verticles.order.Reply;
  * @param absent the names of members that compute, but have not answered
  */
 public record SwarmCapacity(List<Capacity> machines, List<String> absent) {
-    /** What sampling, scheduling and streaming add to each token, as measured in docs/operate/PERFORMANCE.md. */
+    /** What sampling, scheduling and streaming add to each token, as measured with three small models. */
     public static final double TOKEN_SECONDS = 0.005;
 
     /** The order that has each machine measure its speed for these models. */

@@ -16,7 +16,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 
-/** Decides where the event bus listens, and which addresses this process tells others. docs/operate/NETWORK.md has the rules. */
+/** Decides where the event bus listens, and which addresses this process tells others. */
 public final class OwnAddresses {
     /** The bridges of containers and virtual machines, and tunnels, as Linux and macOS name them and as Windows describes them. */
     private static final Pattern VIRTUAL =

@@ -51,10 +51,13 @@ final class SearchStoryTest {
                     both.matches(
                             "(?s).*:4b [^\n]* alone, context \\d+k +about .*:8b [^\n]* fits on \\w+ \\+ \\w+, context 14k +about .*:14b [^\n]* needs 2.1 GB more memory.*"),
                     both);
-            String picks = testbed.on("laptop").command("search");
+            String picks = testbed.on("laptop")
+                    .attempt("search", "--json")
+                    .json()
+                    .required("picks")
+                    .toString();
             assertTrue(
-                    picks.matches(
-                            "(?s).*To chat: .*context \\d+k, reads about \\d+ and writes .*To code: .*For pictures: .*"),
+                    picks.matches(".*To chat.*context \\d+k, reads about \\d+ and writes .*To code.*For pictures.*"),
                     picks);
             String doctor = testbed.on("laptop").attempt("doctor").out();
             assertTrue(doctor.matches("\\S+:.* fits on .* 7.2 GB of memory(?s).*"), doctor);

@@ -24,7 +24,7 @@ import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.UdpPath;
 import shoal.verticles.quic.QuicEndpoint;
 
-/** Prints the table of docs/operate/NETWORK.md. The path is slow, so that it decides and not the processor. */
+/** Compares BBR with CUBIC. The path is slow, so that it decides and not the processor. */
 @Tag("deep")
 @Tag("transfers")
 class CongestionTest {

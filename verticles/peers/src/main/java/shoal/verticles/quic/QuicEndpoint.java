@@ -80,7 +80,10 @@ public final class QuicEndpoint implements Peers {
     /** The newest application protocol. */
     public static final String PROTOCOL = Protocol.NEWEST.alpn();
 
-    /** The system property that chooses CUBIC instead of BBR; docs/operate/NETWORK.md compares them. */
+    /**
+     * The system property that chooses CUBIC instead of BBR. Netty's QUIC does not pace, so BBR falls behind where a buffer holds about four
+     * datagrams. With 1 % of random loss it is 2.5 times as fast (CongestionTest).
+     */
     public static final String CUBIC_PROPERTY = "shoal.quic.cubic";
 
     private static final Logger LOG = LoggerFactory.getLogger(QuicEndpoint.class);

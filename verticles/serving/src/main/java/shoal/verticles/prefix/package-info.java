@@ -1,4 +1,4 @@
-/** Kept prefixes on a node's disk and between nodes, and both ends of a remote prefill (docs/operate/KEPT-PREFIXES.md). */
+/** Kept prefixes on a node's disk and between nodes, and both ends of a remote prefill (docs/internals/FORMATS.md). */
 @NullMarked
 package shoal.verticles.prefix;
 
