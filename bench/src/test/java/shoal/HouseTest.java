@@ -442,7 +442,7 @@ class HouseTest {
         may("verticles.scrub", "codec.metainfo");
         may("verticles.inferencestage", "codec.metainfo", "codec.swarm");
         may("verticles.driver", "codec.base");
-        may("verticles.api.entrance", "verticles.driver");
+        may("verticles.api.entrance", "verticles.driver", "codec.people");
         may("verticles.order", "codec.base", "codec.wire", "verticles.peer");
         for (String user : List.of(
                 "bus",
@@ -684,6 +684,9 @@ class HouseTest {
         may(
                 "verticles.api.kept",
                 "verticles.api.http",
+                "verticles.membership",
+                "codec.people",
+                "bridge.model.text.reply",
                 "verticles.peer",
                 "verticles.api.routing",
                 "verticles.bus",

@@ -122,7 +122,7 @@ final class ClientFormsTest {
                             .status());
         }
         assertEquals(
-                "[A part of type \"input_file\" (a.zip) is left out: this model cannot read it.]",
+                "[A part of type \"input_file\" (a.zip) is left out: the file is an archive. Unpack it, and send the files that matter.]",
                 messages(ask(route, zip + "," + ASKED, "")).at("/0/content").asString());
     }
 
