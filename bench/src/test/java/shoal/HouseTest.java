@@ -673,6 +673,7 @@ class HouseTest {
         may(
                 "verticles.install",
                 "verticles.bus",
+                "verticles.progress",
                 "verticles.peer",
                 "verticles.membership",
                 "verticles.order",
