@@ -7,6 +7,7 @@ import { connect, createServer } from "node:net";
 import { basename } from "node:path";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
+import { steer } from "./steering.js";
 import { shoal } from "./swarm.js";
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
@@ -244,6 +245,21 @@ export function testMishaps(browser, address, file) {
     await reply.locator(".answer", { hasText: /girl|boy|little/ }).waitFor();
     await reply.getByText(/The system paused this tab meanwhile/).waitFor();
     await second.close();
+  });
+
+  test("a kept model goes on with another model's answer only when the user says so", async () => {
+    const device = await Device.open(browser, address);
+    await device.keep(model);
+    await device.page.getByLabel("Model", { exact: true }).selectOption({ index: 0 });
+    assert.notEqual(await device.page.locator("#model").inputValue(), model);
+    await steer(device.page, () => {
+      device.network.cut();
+      return {};
+    });
+    const reply = await device.send(STORY);
+    await reply.getByRole("button", { name: `Let ${model} answer on this device` }).click();
+    await reply.locator(".answer", { hasText: /girl|boy|little/ }).waitFor();
+    await device.close();
   });
 
   test("a copy stays whole when the swarm gets its file again under another name", async () => {

@@ -81,7 +81,7 @@ test("a phone goes on alone in mid-answer, and opens without a network", async (
   assert.ok(story.startsWith(begun) && !story.slice(1).includes(begun), story);
 
   await phone.loseNetwork();
-  await phone.page.getByText(/No machine can be reached. This device answers with/).waitFor();
+  await phone.page.getByText(/No machine can be reached. This device answers new questions with/).waitFor();
   assert.equal(await reply.locator(".answer").innerText(), story);
   await phone.press("Menu");
   await phone.press("New chat");

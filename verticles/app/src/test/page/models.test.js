@@ -123,7 +123,7 @@ test("only the machine's user adds a local file, and a picture reaches that mode
   await field.fill(seeingModel);
   await press("Pull");
   await page.locator("#models-trouble", { hasText: /\w/ }).waitFor();
-  assert.equal(await row.getByText("seeing.gguf").count(), 0);
+  await row.getByText("seeing.gguf").waitFor({ state: "detached" });
   await page.goto("about:blank");
   await page.goto(await ownPage());
   await press("Models");

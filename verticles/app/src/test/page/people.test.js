@@ -120,7 +120,7 @@ test("a used link is no trouble where it was used, and elsewhere the key can be 
 
 test("a person sees the text that the model will get, and chooses pages", async () => {
   await phone.setInputFiles("#files", "pages.pdf");
-  await press(phone, "pages.pdf");
+  await phone.getByText("See the text, or choose pages").click();
   await phone.locator("#document-text", { hasText: /Monday.*Tuesday/s }).waitFor();
   await inspectPhone(phone, "document");
   await phone.getByLabel("Pages", { exact: true }).fill("2");

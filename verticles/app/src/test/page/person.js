@@ -49,7 +49,7 @@ await first.page.getByRole("button", { name: "Send" }).tap();
 await first.page.locator(".answer", { hasText: /\w/ }).waitFor();
 await first.page.getByRole("button", { name: "Stop" }).tap();
 await first.page.getByRole("button", { name: "Menu" }).tap();
-await first.page.getByText("Encrypt your chats").tap();
+await first.page.getByRole("link", { name: "Encrypt your chats" }).tap();
 await first.page.locator("#steps").waitFor();
 const [download] = await Promise.all([
   first.page.waitForEvent("download"),

@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -23,6 +25,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.Capacity;
 import shoal.verticles.forecast.Forecast;
 import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.Pick;
 import shoal.verticles.forecast.SwarmCapacity;
 
 class ForecastTest {
@@ -78,6 +81,24 @@ class ForecastTest {
         assertFalse(
                 forecast.fits(), "23 GB seem to fit 24, but no machine has room for a context beside its last layer");
         assertEquals("needs 1.0 GB more memory", forecast.where());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "100, 400, gpt-oss:120b, qwen3-coder:30b",
+        "100, 5, llama3.2:1b-q4_k_m, qwen3.5:0.8b",
+        "2, 400, llama3.2:1b-q4_k_m, qwen3.5:0.8b"
+    })
+    void theAblestModelThatFitsAndIsQuickEnoughIsPicked(long memory, long speed, String chat, String code) {
+        Map<GgmlType, Long> speeds =
+                Stream.of(GgmlType.values()).collect(Collectors.toMap(type -> type, _ -> speed * GB));
+        var pc = new Capacity("pc", "a", memory * GB, 4, 4, speeds, 0, Offloading.NONE);
+        assertEquals(
+                List.of(chat, code),
+                Pick.of(new SwarmCapacity(List.of(pc), List.of())).stream()
+                        .limit(2)
+                        .map(Pick::name)
+                        .toList());
     }
 
     @Test
