@@ -63,17 +63,17 @@ await_layers
 [ "$(installed)" = "$old" ]
 
 # The desk has read its runtime by now, so these changes strike only those who fetch it.
-mv newer/lib/runtime/lib/jvm.cfg .
-echo nonsense >newer/lib/runtime/lib/jvm.cfg
+mv newer/lib/runtime/lib/libnio.so .
+echo nonsense >newer/lib/runtime/lib/libnio.so
 check "a version that does not start is left" 1 'did not start, so this machine runs' as ann 'shoal upgrade'
-echo Nonsense >newer/lib/runtime/lib/jvm.cfg
-check "a damaged upgrade changes nothing" 1 'jvm.cfg has arrived damaged' as ann 'shoal upgrade'
+echo Nonsense >newer/lib/runtime/lib/libnio.so
+check "a damaged upgrade changes nothing" 1 'libnio.so has arrived damaged' as ann 'shoal upgrade'
 [ "$(installed)" = "$old" ]
-echo Non >newer/lib/runtime/lib/jvm.cfg
+echo Non >newer/lib/runtime/lib/libnio.so
 check "a download that is cut short installs nothing" 1 'damaged or in part' as ben "$(line) --listen-addr 127.0.0.1"
 [ -z "$(find root/home/ben/.local ! -type d)" ]
 
-mv jvm.cfg newer/lib/runtime/lib
+mv libnio.so newer/lib/runtime/lib
 touch newer/lib/shoal.jar
 await_layers
 while [ ! -e upgraded ]; do answer; done >answers.txt &
@@ -83,6 +83,7 @@ wait $!
 uniq answers.txt | cmp - first.txt
 new=$(installed)
 cmp "root${new%/bin/shoal}/lib/shoal.jar" newer/lib/shoal.jar
+check "the older command keeps the upgrade" 0 joined as ann "$old restart"
 await_layers
 grep -qs "${new%/bin/shoal}/lib/shoal[.]jar" /proc/*/cmdline
 echo "All $(wc -l <answers.txt) answers during the upgrade were whole."

@@ -153,7 +153,23 @@ test("an answer goes on through another chat and a reload, until Stop", async ()
   await Promise.all([page.waitForRequest(`**${path}/stop`), press("Stop")]);
 });
 
-test("a machine of the last release is asked in its own way", async () => {
+test("neither a second tab nor a refusal on the way ends an answer", async () => {
+  desk.hasCopies = false;
+  await open();
+  await ask();
+  const first = await desk.question();
+  const second = await context.newPage();
+  await second.goto(desk.origin);
+  assert.equal((await desk.question()).path, first.path);
+  await second.close();
+  desk.hasCopies = true;
+  first.refuse(403, "forbidden");
+  await press("Continue");
+  assert.equal((await desk.question()).path, first.path);
+  assert.ok(!desk.requests.some(({ url }) => url?.endsWith("/stop")));
+});
+
+test("a machine that keeps no answers is asked in its own way", async () => {
   desk.isOld = true;
   await open();
   assert.equal((await halfAnswer()).path, "/v1/chat/completions");

@@ -20,17 +20,25 @@ export const answerNews = new EventTarget();
 /** @param {string} id of a conversation */
 export const answerIn = (id) => running.get(id);
 
-/** @param {Conversation} [conversation] */
-export const pendingIn = (conversation) => conversation?.messages.at(-1)?.pending;
+/** @param {Conversation} [conversation] one whose answer could not be fetched waits for Continue */
+export function pendingIn(conversation) {
+  const last = conversation?.messages.at(-1);
+  return last?.error ? undefined : last?.pending;
+}
+
+/** @param {Conversation} conversation a tab that was frozen must not overwrite what another has stored since, so this takes no new time */
+const keepProgress = (conversation) =>
+  conversations.keep(conversation, (conversations.find(conversation.id)?.changed ?? 0) + 1);
 
 /** @param {Conversation} conversation */
 export async function keep(conversation) {
   const kept = conversations.keep(conversation);
   const last = conversation.messages.at(-1);
   answerNews.dispatchEvent(new Event("change"));
-  if ((await kept) || !last) return;
+  if ((await kept) || !last) return true;
   last.error ??= NOT_STORED;
   answerNews.dispatchEvent(new Event("change"));
+  return false;
 }
 
 /** Writes a conversation's last message. */
@@ -59,9 +67,10 @@ export class Answer {
     if (running.size >= MOST_FOLLOWED) [...running.values()].find(({ reply }) => reply.pending)?.leave();
     running.set(this.conversation.id, this);
     if (!this.reply.pending) keep(this.conversation);
-    // The tab that has ended it has stored its text first.
-    if (!(await write(this)) && !this.signal.aborted) await conversations.reread(this.conversation.id);
-    this.stop();
+    const hasEnded = await write(this);
+    // A tab that has ended the answer meanwhile has stored its text, and this one then leaves.
+    if (this.reply.pending && !this.signal.aborted) await conversations.reread(this.conversation.id);
+    this.stop(hasEnded ? undefined : this.reply.pending);
   }
 
   /** @param {string} what */
@@ -74,7 +83,7 @@ export class Answer {
     this.newsAt = Date.now();
     if (this.newsAt - this.#keptAt > KEEP_MILLIS && !this.signal.aborted) {
       this.#keptAt = this.newsAt;
-      conversations.keep(this.conversation);
+      keepProgress(this.conversation);
     }
     this.awaits("");
   }
@@ -83,7 +92,9 @@ export class Answer {
   setPending(pending) {
     const earlier = this.reply.pending;
     this.reply.pending = pending;
-    keep(this.conversation).then(() => earlier && release(earlier.id));
+    keep(this.conversation).then((isKept) => {
+      if (earlier && earlier !== pending && (isKept || !this.reply.complete)) release(earlier.id);
+    });
   }
 
   /** Stops listening. The swarm goes on. */
@@ -92,10 +103,11 @@ export class Answer {
     running.delete(this.conversation.id);
   }
 
-  stop() {
+  /** @param {import("./kept-answer.js").Pending} [pending] stays with the swarm */
+  stop(pending) {
     if (this.signal.aborted) return;
     this.leave();
-    this.setPending();
+    this.setPending(pending);
     followPending();
   }
 }
@@ -114,7 +126,7 @@ export function followPending() {
 
 /** @param {string} id of a conversation that is about to be deleted */
 export function drop(id) {
-  const pending = pendingIn(conversations.find(id));
+  const pending = conversations.find(id)?.messages.at(-1)?.pending;
   running.get(id)?.leave();
   if (pending) release(pending.id);
 }
@@ -122,11 +134,12 @@ export function drop(id) {
 // Another tab has fetched, stopped or deleted it.
 conversations.onChange((id) => {
   const answer = running.get(id);
-  if (answer?.reply.pending && answer.reply.pending.id !== pendingIn(conversations.find(id))?.id) answer.leave();
+  if (answer?.reply.pending && answer.reply.pending.id !== conversations.find(id)?.messages.at(-1)?.pending?.id)
+    answer.leave();
 });
 
 function keepAll() {
-  for (const { conversation } of running.values()) conversations.keep(conversation);
+  for (const { conversation } of running.values()) keepProgress(conversation);
 }
 addEventListener("pagehide", keepAll);
 // The system may discard a frozen tab without another word.

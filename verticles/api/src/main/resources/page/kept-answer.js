@@ -17,6 +17,9 @@ const PATH = "v1/shoal/streams/";
 const UNRELEASED = "release-";
 const LONG = "The answer is as long as the model can write at once. Press Continue for more.";
 
+const newId = () =>
+  `kept-${Array.from(crypto.getRandomValues(new Uint8Array(32)), (each) => (each % 16).toString(16)).join("")}`;
+
 /** @param {unknown} failure */
 const isUnknown = (failure) => failure instanceof Refusal && failure.status === 404;
 
@@ -61,7 +64,9 @@ export const bySwarm = (answer, signal) =>
         },
       );
     if (reply.complete || (reply.pending && (await hear(PATH + reply.pending.id)))) return;
-    const id = `kept-${Array.from(crypto.getRandomValues(new Uint8Array(32)), (each) => (each % 16).toString(16)).join("")}`;
+    // Another tab may still be sending this question. Under one id, the two get one answer.
+    const isUnbegun = reply.pending?.content === reply.content && reply.pending.thought === (reply.thought ?? "");
+    const id = (isUnbegun && reply.pending?.id) || newId();
     const most = Math.floor(PROMPT_SHARE * settings.window);
     const body = {
       model: settings.model.id,
@@ -74,7 +79,7 @@ export const bySwarm = (answer, signal) =>
       stream: true,
       stream_options: { include_usage: true },
     };
-    answer.setPending({ id, content: reply.content, thought: reply.thought ?? "", settings });
+    if (!isUnbegun) answer.setPending({ id, content: reply.content, thought: reply.thought ?? "", settings });
     // Shoal 0.4 keeps no answers.
     if (!(await hear(PATH + id, body)))
       await hear(chats(settings.model) ? "v1/chat/completions" : "v1/completions", body);

@@ -19,12 +19,20 @@ export function moveTo(secure) {
       if (source !== other || origin !== new URL(secure).origin) return;
       if (data === "moved") return resolve();
       await conversations.loaded;
-      other.postMessage({ settings: SETTINGS.map((name) => load(name)), chats: exported(conversations.all()) }, secure);
+      // An export leaves out the answers that the swarm still keeps.
+      const pending = conversations
+        .all()
+        .map(({ id, messages }) => [id, messages.at(-1)?.pending])
+        .filter(([, each]) => each);
+      other.postMessage(
+        { pending, settings: SETTINGS.map((name) => load(name)), chats: exported(conversations.all()) },
+        secure,
+      );
     });
   });
 }
 
-/** Any site can open this page, so only one that has a key of this swarm is listened to. */
+/** Any site can open this page, so only the swarm's own unencrypted page is listened to. */
 export async function receive() {
   if (!opener) throw new Error("Go back to the chat, and choose Encrypt your chats in its menu.");
   const { data, origin } = await new Promise((resolve) => {
@@ -33,7 +41,16 @@ export async function receive() {
   });
   const asked = await fetch("v1/shoal/origins", { headers: { Authorization: `Bearer ${data.settings[0]}` } });
   if (!asked.ok) throw new Error("This device needs a new link. Ask whoever runs Shoal.");
+  if (new URL(origin).hostname !== location.hostname && !(await asked.json()).plain?.includes(origin))
+    throw new Error(`Chats cannot come from ${origin}. Use Export all there, and Import here.`);
   await importAll(new Blob([data.chats]));
+  for (const [id, pending] of data.pending) {
+    const moved = conversations.find(id);
+    const last = moved?.messages.at(-1);
+    if (!moved || !last || last.complete) continue;
+    last.pending = pending;
+    await conversations.keep(moved);
+  }
   for (const [i, name] of SETTINGS.entries()) save(name, load(name) ?? data.settings[i]);
   opener.postMessage("moved", origin);
 }

@@ -30,7 +30,7 @@ const PLAIN_REFUSALS = {
 
 /**
  * @param {Answer} answer its reply is continued if that has text already
- * @returns {Promise<boolean>} false if another tab has ended the answer
+ * @returns {Promise<boolean>} false if it has failed
  */
 export async function write(answer) {
   const { history, reply, signal } = answer;
@@ -38,11 +38,12 @@ export async function write(answer) {
     if (!reply.pending) await byPeers(answer);
     if (!reply.complete && !(await unlessDeviceTakesOver(answer))) await onDevice(answer);
   } catch (failure) {
-    if (signal.aborted || (failure instanceof Refusal && failure.code === "stopped")) return false;
+    if (signal.aborted || (failure instanceof Refusal && failure.code === "stopped")) return true;
     const otherwise = failure instanceof DeviceTrouble ? failure.message : BROKEN;
     reply.error = failure instanceof Refusal ? explain(failure, history[history.length - 1], reply) : otherwise;
     // There is no room to go on.
     if (failure instanceof Refusal && failure.code === "context_length_exceeded") reply.complete = true;
+    return false;
   }
   return true;
 }

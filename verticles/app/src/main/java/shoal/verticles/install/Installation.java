@@ -140,6 +140,16 @@ public record Installation(Path home) {
         }
     }
 
+    /** The launcher then takes the system's Java. */
+    public static void dropRuntime(Path launcher) throws IOException {
+        try (DirectoryStream<Path> all =
+                Files.newDirectoryStream(launcher.resolveSibling("../lib"), "{runtime,*.aot,*.args}")) {
+            for (Path each : all) {
+                deleteTree(each);
+            }
+        }
+    }
+
     /** Points the link at a launcher, or removes it, and returns where it pointed before. */
     public @Nullable Path use(@Nullable Path launcher) throws IOException {
         Path before = Files.isSymbolicLink(link()) ? Files.readSymbolicLink(link()) : null;

@@ -27,9 +27,23 @@ public final class OwnProgram {
                 : Optional.empty();
     }
 
+    /** The jar of this process, or a later one that an upgrade has installed. A package's older command must not undo that upgrade. */
+    public static Optional<Path> newestJar(Environment environment) throws IOException {
+        Optional<Path> own = jar();
+        if (own.isPresent()
+                && environment.home().directory() instanceof Path home
+                && Files.isExecutable(home.resolve(USERS_LINK))) {
+            Path linked = jarOf(home.resolve(USERS_LINK));
+            if (linked.toFile().lastModified() > own.get().toFile().lastModified()) {
+                return Optional.of(linked);
+            }
+        }
+        return own;
+    }
+
     public static List<String> command(Environment environment) throws IOException {
         Path runtime = Path.of(System.getProperty("java.home"));
-        if (!(jar().orElse(null) instanceof Path jar)) {
+        if (!(newestJar(environment).orElse(null) instanceof Path jar)) {
             return List.of(
                     runtime.resolve("bin/java").toString(),
                     "-cp",
@@ -48,7 +62,9 @@ public final class OwnProgram {
                         Stream.ofNullable(environment.home().directory()).map(home -> home.resolve(USERS_LINK)),
                         onPath(environment))
                 .toList()) {
-            if (launcher.isAbsolute() && Files.isExecutable(launcher) && isLauncherOf(jar, launcher.toRealPath())) {
+            if (launcher.isAbsolute()
+                    && Files.isExecutable(launcher)
+                    && jarOf(launcher).equals(jar)) {
                 return List.of(launcher.toString());
             }
         }
@@ -62,7 +78,7 @@ public final class OwnProgram {
     }
 
     /** A package has bin/shoal and lib/shoal.jar. */
-    private static boolean isLauncherOf(Path jar, Path launcher) {
-        return launcher.resolveSibling("../lib/shoal.jar").normalize().equals(jar);
+    private static Path jarOf(Path launcher) throws IOException {
+        return launcher.toRealPath().resolveSibling("../lib/shoal.jar").normalize();
     }
 }

@@ -64,7 +64,19 @@ final class KeptAnswerStoryTest {
                             .at("/error/code")
                             .asString(),
                     "a stop may overtake its question");
+
+            desk.up().awaitStart();
+            // The laptop serves the answer too, so only a machine that is cut off shows that it has a copy.
+            Testbed.await(() -> holdsAlone(desk, laptop, ann), () -> "the machine that has returned gets no copy");
         }
+    }
+
+    private static boolean holdsAlone(Computer machine, Computer other, String key) {
+        machine.command("status");
+        other.cut();
+        int status = machine.request("GET", path(2), "", KEY, key).statusCode();
+        other.reconnect();
+        return status == 200;
     }
 
     private static String path(int number) {

@@ -62,7 +62,7 @@ final class SearchStoryTest {
             String doctor = testbed.on("laptop").attempt("doctor").out();
             assertTrue(doctor.matches("\\S+:.* fits on .* 7.2 GB of memory(?s).*"), doctor);
             String seeing = testbed.on("laptop").command("search", "vision");
-            assertTrue(seeing.contains("gemma3:4b") && !seeing.contains("gemma3:1b"), seeing);
+            assertTrue(seeing.contains("qwen3-vl:4b") && !seeing.contains("qwen3:4b"), seeing);
             assertEquals(
                     2,
                     testbed.on("laptop")

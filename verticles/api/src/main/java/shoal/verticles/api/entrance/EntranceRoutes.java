@@ -83,6 +83,7 @@ record EntranceRoutes(
             ObjectNode json = Replies.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);
             now.origins(http.isSSL(), _ -> true).distinct().forEach(json.putArray("members")::add);
+            now.origins(false, _ -> true).distinct().forEach(json.putArray("plain")::add);
             Replies.write(request, 200, json);
         });
     }

@@ -58,10 +58,23 @@ final class AnswerCopies {
         this.takeOver = takeOver;
     }
 
+    /** A holder that returns may have started anew, and machines are upgraded one after the other. */
+    void followHolders() {
+        peers.onPeer(peer -> {
+            if (isHolder(peer)) {
+                shelf.all().stream().filter(each -> each.transcript().isWhole()).forEach(this::spread);
+            }
+        });
+    }
+
+    private boolean isHolder(PeerConnection peer) {
+        return peer.isCoordinatorOf(cluster) && peer.has(Feature.KEPT_ANSWERS);
+    }
+
     private Future<List<NodeId>> holders() {
         return peers.connected()
                 .map(all -> all.stream()
-                        .filter(peer -> peer.isCoordinatorOf(cluster) && peer.has(Feature.KEPT_ANSWERS))
+                        .filter(this::isHolder)
                         .map(PeerConnection::id)
                         .distinct()
                         .sorted(Comparator.comparing(NodeId::toHex))
@@ -101,6 +114,7 @@ final class AnswerCopies {
                 ? Replies.object()
                 : Replies.object()
                         .put("term", answer.term)
+                        .put("reach", answer.transcript().reach())
                         .put("writes", answer.writer != null)
                         .put("whole", answer.transcript().isWhole())
                         .put("stopped", answer.isStopped());
@@ -114,16 +128,23 @@ final class AnswerCopies {
             return standing(known);
         }
         int term = (int) in.readVarint("term", 0, Short.MAX_VALUE);
-        if (known != null
-                && (known.isStopped()
-                        || known.transcript().isWhole()
-                        || known.term > term
-                        || known.term == term && known.writer != null)) {
+        Duration age = Duration.ofSeconds(in.readVarint("age", 0, Integer.MAX_VALUE));
+        if (known != null && (known.isStopped() || known.transcript().isWhole())) {
             return standing(known);
         }
-        Transcript read = (known == null || known.term < term ? new Transcript() : known.transcript()).read(in);
+        Transcript read = (known == null || known.term != term || known.writer != null
+                        ? new Transcript()
+                        : known.transcript())
+                .read(in);
         if (read == null) {
             return Replies.object();
+        }
+        if (known != null
+                && !read.isWhole()
+                && (known.outbids(term, read.reach())
+                        || known.term > term && !known.isOver()
+                        || known.term == term && known.writer != null)) {
+            return standing(known);
         }
         KeptAnswer copy = known == null ? shelf.add(new KeptAnswer(id, user, read)) : known;
         if (!read.equals(copy.transcript())) {
@@ -131,6 +152,7 @@ final class AnswerCopies {
         }
         copy.term = term;
         copy.grew();
+        copy.newsNanos -= copy.isOver() ? age.toNanos() : 0;
         watch(copy, rank);
         return Replies.object().put("taken", true);
     }
@@ -175,6 +197,7 @@ final class AnswerCopies {
         private final KeptAnswer answer;
         private final Transcript transcript;
         private final Map<NodeId, Holder> holders = new HashMap<>();
+        private final long begunNanos = System.nanoTime();
 
         Spreading(KeptAnswer answer) {
             this.answer = answer;
@@ -190,7 +213,8 @@ final class AnswerCopies {
                 boolean isDone = answer.isOver();
                 for (int i = 0; isCurrent() && i < Math.min(COPIES, all.size()); i++) {
                     Holder holder = holders.computeIfAbsent(all.get(i), _ -> new Holder());
-                    isDone &= holder.isDone || System.nanoTime() - answer.newsNanos > PUSH.toNanos();
+                    isDone &= holder.isDone
+                            || System.nanoTime() - Math.max(begunNanos, answer.newsNanos) > PUSH.toNanos();
                     boolean hasNews = holder.had != null
                             && (answer.isOver() || !transcript.mark().equals(holder.had));
                     if (!holder.isBusy
@@ -206,7 +230,11 @@ final class AnswerCopies {
         }
 
         private void push(NodeId machine, Holder holder, int rank) {
-            ByteWriter out = new ByteWriter().putVarint(rank).putVarint(answer.term);
+            ByteWriter out = new ByteWriter()
+                    .putVarint(rank)
+                    .putVarint(answer.term)
+                    .putVarint(Duration.ofNanos(System.nanoTime() - answer.newsNanos)
+                            .toSeconds());
             transcript.write(out, holder.had);
             Transcript.Mark sent = transcript.mark();
             boolean wasOver = answer.isOver();
@@ -217,12 +245,17 @@ final class AnswerCopies {
                     .onSuccess(reply -> {
                         holder.isBusy = false;
                         holder.had = reply.is("taken") ? sent : null;
-                        holder.isDone = reply.is("taken") ? wasOver : !reply.json.isEmpty();
+                        holder.isDone = wasOver && !reply.json.isEmpty();
+                        int otherTerm = reply.json.path("term").asInt(0);
                         if (reply.is("stopped")) {
                             answer.stop();
                         } else if (isCurrent()
                                 && !transcript.isWhole()
-                                && (reply.is("whole") || reply.json.path("term").asInt(0) > answer.term)) {
+                                && (reply.is("whole")
+                                        || otherTerm > answer.term
+                                                && !answer.outbids(
+                                                        otherTerm,
+                                                        reply.json.path("reach").asInt(0)))) {
                             shelf.remove(answer);
                         }
                     });

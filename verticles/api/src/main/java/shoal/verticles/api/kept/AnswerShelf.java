@@ -20,6 +20,9 @@ final class AnswerShelf {
     /** Of one user. Nobody needs to stay connected for them, so nothing else would bound the work that one can leave behind. */
     static final int MAX_RUNNING = 8;
 
+    /** Questions with pictures must not push out the answers that wait for others. */
+    private static final double RUNNING_SHARE = 0.75;
+
     private final long capacity;
     private final Map<String, KeptAnswer> answers = new LinkedHashMap<>();
 
@@ -49,7 +52,7 @@ final class AnswerShelf {
                                         .filter(each -> each.user.equals(answer.user))
                                         .count()
                                 >= MAX_RUNNING
-                        || size(running) + answer.transcript().sizeBytes() > capacity)) {
+                        || size(running) + answer.transcript().sizeBytes() > RUNNING_SHARE * capacity)) {
             throw ApiException.of(
                     429, "rate_limit_exceeded", "too many answers are being written. Wait for one, or stop one");
         }

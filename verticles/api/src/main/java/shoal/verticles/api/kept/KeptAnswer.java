@@ -45,6 +45,15 @@ final class KeptAnswer {
         return transcript.isOver();
     }
 
+    /** A holder that was only cut off has taken over too. So a higher term does not end a writer that has come further. */
+    boolean outbids(int otherTerm, int otherReach) {
+        boolean isAhead = writer != null && transcript.reach() > otherReach;
+        if (isAhead && otherTerm >= term) {
+            term = otherTerm + 1;
+        }
+        return isAhead;
+    }
+
     boolean isStopped() {
         return isStopped;
     }

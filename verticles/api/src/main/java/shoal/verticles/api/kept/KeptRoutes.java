@@ -8,6 +8,8 @@ import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.regex.Pattern;
@@ -66,6 +68,7 @@ public final class KeptRoutes {
 
     /** Call it before the routes of OpenAI's API are mounted. */
     public void mount(Router router, Duration keepAlive) {
+        copies.followHolders();
         router.post().handler(this::recogniseWriter);
         router.post(PATH + ":id").handler(this::begin);
         router.get(PATH + ":id").handler(this::follow);
@@ -173,7 +176,15 @@ public final class KeptRoutes {
             copies.askAll(id, "copy", user)
                     .compose(found -> found.isEmpty()
                             ? Future.failedFuture(unknown())
-                            : models.proxy().handOn(request, found.getFirst().machine()))
+                            : models.proxy()
+                                    .handOn(
+                                            request,
+                                            Collections.max(
+                                                            found,
+                                                            Comparator.comparingInt(each -> each.json()
+                                                                    .path("reach")
+                                                                    .asInt(0)))
+                                                    .machine()))
                     .onFailure(request::fail);
         }
     }

@@ -121,6 +121,11 @@ final class Transcript {
                 + (long) PROMPT_TOKEN_BYTES * prompt.size();
     }
 
+    /** Of two transcripts of one answer, the one that has come further is kept. A failed one has come nowhere. */
+    int reach() {
+        return isWhole ? Integer.MAX_VALUE : isOver() ? -1 : thought.length() + content.length();
+    }
+
     Mark mark() {
         return new Mark(thought.length(), content.length(), tokens.size());
     }

@@ -48,7 +48,7 @@ final class AnswerShelfTest {
             begin("a" + i, "ann", 0);
         }
         assertThrows(ApiException.class, () -> begin("one more", "ann", 0));
-        assertThrows(ApiException.class, () -> begin("large", "ben", 90_000));
+        assertThrows(ApiException.class, () -> begin("large", "ben", 70_000));
         begin("small", "ben", 0);
         assertEquals(AnswerShelf.MAX_RUNNING + 1, keptAfter(Duration.ZERO).size());
     }

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,12 +18,14 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.environment.Lifetime;
 import shoal.verticles.install.Installation;
 import shoal.verticles.install.ProgramFiles;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.OwnProgram;
+import shoal.verticles.service.UserService;
 
 /** Replaces this machine's Shoal by an administrator's newer one. Only this command does that, and never an order of another machine. */
 @Command(
@@ -57,7 +60,8 @@ public final class UpgradeCommand implements Callable<Integer> {
                                                 .allMatch(machine.book().machine()::equals)
                                         ? "this machine is the only administrator, and the others upgrade from it. Install a newer package here, and run shoal restart."
                                         : "no administrator offers Shoal: their machines are off, or run an earlier version. Switch one on, and try again."));
-        if (!Installation.isNewer(newest.getValue(), ProgramFiles.ownJar())) {
+        if (!Installation.isNewer(
+                newest.getValue(), OwnProgram.newestJar(environment).orElse(ProgramFiles.ownJar()))) {
             environment.println("No administrator has a newer Shoal than this one, " + Version.number() + ".");
             return CommandLine.ExitCode.OK;
         }
@@ -74,15 +78,27 @@ public final class UpgradeCommand implements Callable<Integer> {
         Background.Start how = background.lastStart();
         List<String> earlier = OwnProgram.command(environment);
         List<String> linked = List.of(installation.link().toString());
-        if (how.asService() && !earlier.equals(linked)) {
+        if (how.asService() && !UserService.ofSystem(environment).isInstalledFor(machine.path(), linked)) {
             throw new IOException(
-                    "the service starts " + earlier.getLast()
-                            + ", which upgrade leaves alone. Upgrade that as you installed it; or run shoal service uninstall, start Shoal with --background, upgrade, and install the service again.");
+                    "the service starts a Shoal that upgrade leaves alone. Upgrade that as you installed it; or run shoal service uninstall, start Shoal with --background, upgrade, and install the service again.");
         }
         Path launcher = fetch(machine, installation, from, program);
+        if (!runs(launcher.resolveSibling("../lib/runtime/bin/java"))) {
+            Installation.dropRuntime(launcher);
+        }
         Path before = installation.use(launcher);
+        Lifetime.Hook undo = environment.lifetime().atExit("upgrade", () -> {
+            try {
+                installation.use(before);
+                environment.note("The upgrade is called off. If Shoal is down: shoal " + machine.command() + " -d");
+            } catch (IOException failed) {
+                throw new UncheckedIOException(failed);
+            }
+        });
         environment.println("handing over, and starting Shoal " + program.version() + " …");
-        if (!starts(background, how, linked)) {
+        boolean hasStarted = starts(background, how, linked);
+        undo.cancel();
+        if (!hasStarted) {
             installation.use(before);
             environment.println("going back to Shoal " + Version.number() + " …");
             boolean isBack = background.restart(how, earlier);
@@ -121,6 +137,20 @@ public final class UpgradeCommand implements Callable<Integer> {
                         }
                     },
                     bar::tell);
+        }
+    }
+
+    private boolean runs(Path java) throws InterruptedException {
+        try {
+            return environment
+                            .child(List.of(java.toString(), "-version"))
+                            .redirectErrorStream(true)
+                            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                            .start()
+                            .waitFor()
+                    == 0;
+        } catch (IOException otherCLibrary) {
+            return false;
         }
     }
 
