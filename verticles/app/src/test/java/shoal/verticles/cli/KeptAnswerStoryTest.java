@@ -39,11 +39,13 @@ final class KeptAnswerStoryTest {
             leaveAfterFirstWords(question(desk, 2), ann);
             leaveAfterFirstWords(HttpRequest.newBuilder(laptop.page().resolve(path(2))), ann);
             desk.crash();
-            Testbed.await(() -> used(laptop, ann) > 0, () -> "nobody goes on unasked");
+            laptop.command("members");
+            long paid = used(laptop, ann);
+
             List<JsonNode> found = events(laptop.request("GET", path(2), "", KEY, ann));
 
             assertEquals(text(expected), text(found));
-            assertTrue(used(laptop, ann) <= price);
+            assertEquals(paid, used(laptop, ann), "the rest is free");
 
             assertEquals(404, laptop.request("GET", path(2), "", KEY, ben).statusCode());
             assertEquals(

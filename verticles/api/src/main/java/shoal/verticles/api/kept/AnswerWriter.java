@@ -101,6 +101,11 @@ final class AnswerWriter implements OnBehalf {
     }
 
     @Override
+    public boolean isTakenOver() {
+        return answer.term > 0;
+    }
+
+    @Override
     public Local.@Nullable Resumed resumed() {
         return transcript.resumed();
     }

@@ -34,9 +34,16 @@ public final class Meter {
         this.people = people;
     }
 
+    /** A machine that takes an answer over cannot know whether the first one is dead, or only cut off and still counting. */
+    static boolean isFree(@Nullable RoutingContext request) {
+        return request != null && OnBehalf.of(request) instanceof OnBehalf absent && absent.isTakenOver();
+    }
+
     /** @throws ApiException if the request is of such a person */
     void requireTokens(RoutingContext request) {
-        if (Keys.personOf(request) instanceof Person person && refusal(person.id()) instanceof String why) {
+        if (!isFree(request)
+                && Keys.personOf(request) instanceof Person person
+                && refusal(person.id()) instanceof String why) {
             request.response().putHeader("X-Should-Retry", "false"); // OpenAI's and Anthropic's clients obey it.
             throw ApiException.of(429, "insufficient_quota", why);
         }
@@ -64,15 +71,13 @@ public final class Meter {
         private final OptionalLong person;
         private List<Integer> unbookedPrompt = List.of();
         private int unbooked;
-        private boolean isPromptPaid;
 
         private Tab(OptionalLong person) {
             this.person = person;
         }
 
         /** Ask it before the first token: many requests may have been accepted while tokens were left.  */
-        @Nullable
-        String refusal() {
+        @Nullable String refusal() {
             return person.isPresent() ? Meter.this.refusal(person.getAsLong()) : null;
         }
 
@@ -87,16 +92,10 @@ public final class Meter {
                             .isEmpty();
         }
 
-        /** The machine that began the answer has counted its prompt. */
-        void sparePrompt() {
-            isPromptPaid = true;
-        }
-
         void hear(Local news) {
             switch (news) {
                 case Local.GenerationAccepted accepted ->
-                    unbookedPrompt =
-                            isPromptPaid ? List.of() : accepted.prompt().ids();
+                    unbookedPrompt = accepted.prompt().ids();
                 case Local.GenerationNews.Piece piece -> {
                     running.add(this);
                     if (piece.cachedTokens() >= 0) {

@@ -112,11 +112,13 @@ public final class ModelRouter {
             Consumer<Local> client,
             Consumer<String> awaited) {
         Meter.Tab tab = meter.open(
-                request != null
-                        ? pictures.user(request)
-                        : job instanceof Local.StartGeneration text
-                                ? text.client().user()
-                                : "");
+                Meter.isFree(request)
+                        ? ""
+                        : request != null
+                                ? pictures.user(request)
+                                : job instanceof Local.StartGeneration text
+                                        ? text.client().user()
+                                        : "");
         OnBehalf absent = request == null ? null : OnBehalf.of(request);
         var answer = new OwnedAnswer(
                 proxy,

@@ -17,6 +17,9 @@ public interface OnBehalf {
     /** As {@link Pictures#user}. */
     String user();
 
+    /** Whether another machine has begun the answer. */
+    boolean isTakenOver();
+
     /** How far the answer has come, perhaps at another machine; null before its first token. */
     Local.@Nullable Resumed resumed();
 

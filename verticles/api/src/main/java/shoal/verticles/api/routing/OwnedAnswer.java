@@ -65,7 +65,6 @@ public final class OwnedAnswer {
         owner = new AnswerOwner<>(inherited == null ? Progress.NONE : inherited.progress());
         if (inherited != null) {
             hasBegun = true;
-            tab.sparePrompt();
         }
         this.client = ((Consumer<Local>) tab::hear).andThen(client);
         driver = new MachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
