@@ -247,7 +247,10 @@ test("the page says what it waits for, from before its scripts to a document's t
   await page.getByText("Loading the page …").waitFor();
   release["/page/main.js"]();
   await page.getByText("Asking for the models …").waitFor();
+  await page.setInputFiles("#files", `${files}/icon-192.png`);
+  await page.getByText("Reading icon-192.png …").waitFor();
   release["/v1/models"]();
+  await page.getByText("This model takes no pictures.").waitFor();
   await page.locator("#send:enabled").waitFor();
   await page.setInputFiles("#files", { name: "long.pdf", mimeType: "", buffer: Buffer.from("%PDF-") });
   await page.getByText("Reading long.pdf …").waitFor();

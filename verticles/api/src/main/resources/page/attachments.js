@@ -3,6 +3,7 @@
 import { readDocument, showDocument } from "./documents.js";
 import { button, byId, element } from "./dom.js";
 import { tooLong } from "./gauge.js";
+import { pause, unlessAborted } from "./machine-choice.js";
 import { sees } from "./prompt.js";
 
 /** @import { Reading } from "./documents.js" */
@@ -91,8 +92,11 @@ export class Attachments {
   async #read(file, signal) {
     const image = await createImageBitmap(file).catch(() => undefined);
     // Only Safari decodes an iPhone's photos.
-    if (image || /^ftyp(hei|hev|mif1|avi)/.test(await file.slice(4, 12).text()))
+    if (image || /^ftyp(hei|hev|mif1|avi)/.test(await file.slice(4, 12).text())) {
+      // A page that has just opened does not know its model yet.
+      while (!this.#model()) await unlessAborted(pause(200), signal);
       return readPicture(file.name, image, sees(this.#model()));
+    }
     return this.#attachmentOf(await readDocument(file, "", signal));
   }
 
