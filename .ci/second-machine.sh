@@ -58,6 +58,8 @@ cp -a "root${old%/bin/shoal}" newer
 echo newer | zip -qz newer/lib/shoal.jar
 rm newer/lib/*.aot
 desk down
+check "without an administrator, upgrade says so" 1 'Switch one on' as ann 'shoal upgrade'
+check "and so does invite" 1 'run it on desk' as ann 'shoal invite --install'
 program=newer/bin/shoal desk up "${options[@]}"
 await_layers
 [ "$(installed)" = "$old" ]
