@@ -123,7 +123,7 @@ test("a person sees the text that the model will get, and chooses pages", async 
   await phone.getByText("See the text, or choose pages").click();
   await phone.locator("#document-text", { hasText: /Monday.*Tuesday/s }).waitFor();
   await inspectPhone(phone, "document");
-  await phone.getByLabel("Pages", { exact: true }).fill("2");
+  await phone.getByLabel("Pages, such as").fill("2");
   await press(phone, "Use these");
   await phone.locator("#document-text", { hasText: "Tuesday", hasNotText: "Monday" }).waitFor();
   await press(phone, "Done");

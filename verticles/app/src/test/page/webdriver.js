@@ -35,7 +35,11 @@ export class Driven {
 
   /** @param {string} xpath is waited for */
   async find(xpath) {
-    return Object.values(await this.send("FindElement", { using: "xpath", value: xpath }))[0];
+    const search = () => this.send("FindElement", { using: "xpath", value: xpath });
+    // WebKit ends a search when the page that it began in is left.
+    return Object.values(
+      await search().catch((fault) => (fault.message.startsWith("no such frame") ? search() : Promise.reject(fault))),
+    )[0];
   }
 
   /** @param {string} xpath */

@@ -61,7 +61,7 @@ export function showDocument(reading, take, warning = "") {
   form.hidden = pages === 1;
   Object.assign(field, {
     value: chosen,
-    placeholder: `${pages ? `All ${counted(pages, "page")}. ` : ""}For some: 1-3, 7`,
+    placeholder: pages ? `All ${counted(pages, "page")}` : "",
   });
   status.textContent = [warning, ...warnings].join(" ").trim();
   const stop = new AbortController();

@@ -119,8 +119,7 @@ public final class ModelDrafter implements Drafter {
     }
 
     /** The next token with its probability; null at the text's end. @param grammar has read the history */
-    @Nullable
-    Proposal next(TokenHistory history, int sure, @Nullable GrammarMatcher grammar) {
+    @Nullable Proposal next(TokenHistory history, int sure, @Nullable GrammarMatcher grammar) {
         try {
             return damaged ? null : draw(history, sure, grammar);
         } catch (MalformedException | IllegalArgumentException noNumbers) {

@@ -278,8 +278,7 @@ final class Vocabulary {
                         && (CHANNEL_TEXTS.contains(texts[id]) || endOfGeneration.contains(id));
     }
 
-    @Nullable
-    Integer id(String text) {
+    @Nullable Integer id(String text) {
         return ids.get(text);
     }
 

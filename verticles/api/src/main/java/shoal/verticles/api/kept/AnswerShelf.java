@@ -31,8 +31,7 @@ final class AnswerShelf {
     }
 
     /** Another's answer counts as unknown. */
-    @Nullable
-    KeptAnswer find(String id, String user) {
+    @Nullable KeptAnswer find(String id, String user) {
         return answers.get(id) instanceof KeptAnswer kept && Users.mayRead(user, kept.user) ? kept : null;
     }
 

@@ -20,8 +20,7 @@ final class KeptAnswer {
     int term;
 
     /** Null for a copy, and once the answer has ended. */
-    @Nullable
-    AnswerWriter writer;
+    @Nullable AnswerWriter writer;
 
     /** When it last grew, or its writer last spoke. */
     long newsNanos = System.nanoTime();

@@ -150,8 +150,7 @@ final class Transcript {
     }
 
     /** Returns this one with what was written, a new one if that is a whole transcript, or null if it does not follow this one. */
-    @Nullable
-    Transcript read(ByteCursor in) {
+    @Nullable Transcript read(ByteCursor in) {
         Supplier<Integer> number = () -> (int) in.readVarint("a number", 0, Integer.MAX_VALUE);
         Supplier<String> text = () -> in.readText("a text", MAX_FIELD);
         var from = new Mark(number.get(), number.get(), number.get());

@@ -77,8 +77,7 @@ public final class Meter {
         }
 
         /** Ask it before the first token: many requests may have been accepted while tokens were left.  */
-        @Nullable
-        String refusal() {
+        @Nullable String refusal() {
             return person.isPresent() ? Meter.this.refusal(person.getAsLong()) : null;
         }
 

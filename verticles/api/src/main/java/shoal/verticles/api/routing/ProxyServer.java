@@ -114,8 +114,7 @@ public final class ProxyServer {
     }
 
     /** Returns the client of a forwarded request, or null for a request that came here directly. */
-    @Nullable
-    String user(HttpServerRequest request) {
+    @Nullable String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;

@@ -32,8 +32,7 @@ import shoal.verticles.image.ImageFile;
 /** The images of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
 final class ChatImages {
     interface Finder {
-        @Nullable
-        Path projector() throws IOException;
+        @Nullable Path projector() throws IOException;
     }
 
     private final Finder finder;
@@ -61,8 +60,7 @@ final class ChatImages {
     }
 
     /** Looks for the projector, once. */
-    @Nullable
-    Path projector() throws IOException {
+    @Nullable Path projector() throws IOException {
         if (!looked) {
             looked = true;
             projectorFile = finder.projector();
@@ -137,8 +135,7 @@ final class ChatImages {
     }
 
     /** Null for a prompt without images. */
-    @Nullable
-    PictureFeed feed(PicturePrompt prompt) {
+    @Nullable PictureFeed feed(PicturePrompt prompt) {
         return prompt.spans().isEmpty()
                 ? null
                 : new PictureFeed(prompt, image -> Objects.requireNonNull(vectors.get(image)));

@@ -166,8 +166,7 @@ final class MachineOptions {
         this.environment = environment;
     }
 
-    @Nullable
-    String name() {
+    @Nullable String name() {
         return name;
     }
 
@@ -222,24 +221,21 @@ final class MachineOptions {
     }
 
     /** The swarm that this machine owns, unless it is a member of another already. */
-    @Nullable
-    MachineStore ownSwarm() throws IOException {
+    @Nullable MachineStore ownSwarm() throws IOException {
         return membership() != null
                 ? null
                 : MachineStore.find(environment, store, MachineStore.OWNER).orElse(null);
     }
 
     /** The swarm that this machine has joined. */
-    @Nullable
-    MachineStore membership() throws IOException {
+    @Nullable MachineStore membership() throws IOException {
         return MachineStore.find(environment, store, MachineStore.MEMBER)
                 .filter(found -> !found.book().isOwner())
                 .orElse(null);
     }
 
     /** The swarm that this machine has joined, unless it has an own one too, or the user has named a store. */
-    @Nullable
-    MachineStore membershipAlone() throws IOException {
+    @Nullable MachineStore membershipAlone() throws IOException {
         return store == null
                         && MachineStore.find(environment, null, MachineStore.OWNER)
                                 .isEmpty()

@@ -155,8 +155,7 @@ public final class UpCommand implements Callable<Integer> {
             throw refusalOfMember(chosen.store(), before.get());
         }
 
-        @Nullable
-        Charter earlier = before.map(
+        @Nullable Charter earlier = before.map(
                         book -> book.administration().signedRoster().charter())
                 .orElse(null);
         boolean staysPrivate = isPrivate(earlier);
