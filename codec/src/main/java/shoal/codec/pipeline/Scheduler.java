@@ -1161,12 +1161,17 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         precedence.review(nowNanos);
         tellReleased(); // Preempted sequences must be released before they are sent again.
         int limit = batching.limit();
+        int waiting = admitted.queue.size();
         speculation.extend(batching.share(limit), pages.getAsBoolean(), effects);
         while (stepsUnderWay() < limit && batching.next(limit) || batching.nextGuesses()) {
             tellReleased(); // This micro-batch may need the released pages.
             dispatch(now, nowNanos);
         }
         tellReleased();
+        if (underWay.isEmpty() && admitted.queue.size() > waiting) {
+            schedule(
+                    nowNanos); // A sequence has outgrown the pages, and no result will come to give the queue its turn.
+        }
     }
 
     /** Speculative micro-batches do not count: they are paced by time, and never delay a real token. */
