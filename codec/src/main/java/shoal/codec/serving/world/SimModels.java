@@ -116,7 +116,11 @@ final class SimModels {
     }
 
     boolean isCalm() {
-        return cluster.simulation.nowNanos() >= calmFromNanos;
+        return isCalmSince(cluster.simulation.nowNanos());
+    }
+
+    boolean isCalmSince(long nanos) {
+        return nanos >= calmFromNanos;
     }
 
     Stream<SimResidency> living() {

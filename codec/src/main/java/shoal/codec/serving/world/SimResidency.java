@@ -219,10 +219,11 @@ final class SimResidency {
     void ask(String file, long keepMillis, Runnable over) {
         process.run(() -> {
             long request = numbers + 1;
-            boolean mustAnswer = models.isCalm() && models.fits(file) && !models.files.isFaulty(file);
+            long askedNanos = host.cluster.simulation.nowNanos();
+            boolean mustAnswer = models.fits(file) && !models.files.isFaulty(file);
             Consumer<@Nullable RequestEvent> end = last -> {
                 Violation.unless(
-                        last instanceof RequestEvent.Finished || !mustAnswer || !models.isCalm(),
+                        last instanceof RequestEvent.Finished || !mustAnswer || !models.isCalmSince(askedNanos),
                         "a request for " + file + " at " + host + " ends with " + last);
                 release(request);
                 over.run();

@@ -41,7 +41,7 @@ class ClusterSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 1000, quick = 100)
+    @SeedSource(value = 1000, quick = 100, failed = 6625383418563472181L)
     void everyPromiseHolds(long seed) {
         assertHolds(seed);
     }
@@ -58,7 +58,7 @@ class ClusterSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 30, quick = 3)
+    @SeedSource(value = 30, quick = 3, failed = 1484299928686104189L)
     @Tag("deep")
     void everyPromiseHoldsAtRealSize(long seed) {
         assertHolds(Cluster.runAtRealSize(seed), " --real-size");
