@@ -250,6 +250,13 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
 
     private void advance(Lookup lookup) {
         Topic topic = lookup.topic;
+        if (lookup.search.isDone() && tables.get(lookup.v6) instanceof NodeTable table) {
+            // A newcomer's router may have named only nodes that surround the target. The table has others by now.
+            table.closest(lookup.target, table.size(), false).stream()
+                    .filter(DhtContact::isSecure)
+                    .limit(NodeTable.K)
+                    .forEach(lookup.search::add);
+        }
         for (PeerAddress to : topic.forgotten ? List.<PeerAddress>of() : lookup.search.next()) {
             if (topic.infoHash == null) {
                 findNode(to, lookup.target, lookup);

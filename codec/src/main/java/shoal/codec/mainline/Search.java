@@ -133,7 +133,7 @@ final class Search {
                 .toList();
     }
 
-    /** Returns whether the search is over. Call it after {@link #next}. */
+    /** Whether no query is open. After {@link #next} that means that the search is over. */
     boolean isDone() {
         return pending.isEmpty();
     }

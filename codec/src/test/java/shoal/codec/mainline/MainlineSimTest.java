@@ -65,6 +65,7 @@ class MainlineSimTest {
             taker.machine.feed(new MainlineNode.Track(file, 0));
             simulation.runUntil(() -> taker.answers > 0, Duration.ofMinutes(2));
             taker.machine.stop();
+
             return taker.found;
         }
     }
@@ -160,7 +161,7 @@ class MainlineSimTest {
 
     /** The liars take the ids next to the target, name only each other and private addresses, and keep nothing. */
     @ParameterizedTest
-    @SeedSource(value = 10, quick = 1)
+    @SeedSource(value = 10, quick = 1, failed = 1684421788365061590L)
     void nodesWithChosenIdsCannotHideATorrent(long seed) {
         var world = new World(seed, 40, false);
         Hash160 file = NodeIds.random(world.random);
