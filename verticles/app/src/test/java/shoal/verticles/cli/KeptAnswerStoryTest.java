@@ -1,18 +1,21 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.lab.Conditions;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
@@ -70,6 +73,25 @@ final class KeptAnswerStoryTest {
             desk.up().awaitStart();
             // The laptop serves the answer too, so only a machine that is cut off shows that it has a copy.
             Testbed.await(() -> holdsAlone(desk, laptop, ann), () -> "the machine that has returned gets no copy");
+        }
+    }
+
+    /** The question would need more than two minutes on this link. */
+    @Test
+    @Tag("deep")
+    void theCopyOfAnAnswerDoesNotWaitForItsLargeQuestion(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.storyWithLinks(directory)) {
+            Computer desk = testbed.on("desk").up(Checkout.MODEL.toString(), Checkout.WITHOUT_DRAFTS);
+            Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
+            String ann = desk.command("people", "add", "Ann", "--key");
+            laptop.awaitOutput("Ann", "people");
+            laptop.link(Conditions.WIFI.withRate(500_000, Duration.ofMillis(100)));
+            String large = QUESTION.replace("}", ",\"metadata\":{\"note\":\"" + "x".repeat(8_000_000) + "\"}}");
+
+            assertFalse(
+                    text(events(desk.request("POST", path(2), large, KEY, ann))).isEmpty());
+
+            Testbed.await(() -> holdsAlone(laptop, desk, ann), () -> "the laptop gets no copy");
         }
     }
 

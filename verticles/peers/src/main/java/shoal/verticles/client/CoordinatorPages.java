@@ -2,6 +2,7 @@ package shoal.verticles.client;
 
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import io.vertx.core.Timer;
 import io.vertx.core.buffer.Buffer;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
@@ -56,6 +57,13 @@ public final class CoordinatorPages {
 
     public static Future<JsonNode> ask(
             Peers peers, NodeId coordinator, Frame.DoorAsk ask, Duration timeout, int maxBytes) {
+        Timer timer = peers.vertx().timer(timeout.toMillis());
+        return ask(peers, coordinator, ask, timer, maxBytes).andThen(_ -> timer.cancel());
+    }
+
+    /** @param givenUp ends the request when it succeeds. Until then the request lasts as long as its connection. */
+    public static Future<JsonNode> ask(
+            Peers peers, NodeId coordinator, Frame.DoorAsk ask, Future<Void> givenUp, int maxBytes) {
         Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         peers.connect(coordinator)
@@ -78,8 +86,7 @@ public final class CoordinatorPages {
                     stream.send(ask);
                     told.future().onFailure(_ -> stream.reset());
                 });
-        long timer = peers.vertx().setTimer(timeout.toMillis(), _ -> told.tryFail("it takes too long"));
-        told.future().onComplete(_ -> peers.vertx().cancelTimer(timer));
+        givenUp.onSuccess(_ -> told.tryFail("it takes too long"));
         return told.future().map(bytes -> JsonMapper.shared().readTree(bytes.getBytes()));
     }
 }

@@ -1,6 +1,7 @@
 package shoal.verticles.api.kept;
 
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Comparator;
@@ -36,8 +37,8 @@ final class AnswerCopies {
 
     private static final Duration REPLY = Duration.ofSeconds(2);
 
-    /** A question with pictures takes so long on a slow link. */
-    private static final Duration PUSH = Duration.ofSeconds(30);
+    /** So long after an answer's end, holders are still tried. Before it no message has a deadline, since a question may have 32 MiB. */
+    private static final long LINGER_NANOS = Duration.ofSeconds(30).toNanos();
 
     /** What another machine has of an answer. */
     record Standing(NodeId machine, JsonNode json) {
@@ -82,14 +83,14 @@ final class AnswerCopies {
                 .otherwise(List.of());
     }
 
-    private Future<Standing> send(NodeId machine, String path, String user, ByteBuffer body, Duration timeout) {
+    private Future<Standing> send(NodeId machine, String path, String user, ByteBuffer body, Future<Void> givenUp) {
         return body.remaining() > Frame.DoorAsk.MAX_BODY_BYTES
                 ? Future.failedFuture("it is too large")
                 : CoordinatorPages.ask(
                                 peers,
                                 machine,
                                 new Frame.DoorAsk("POST", KeptRoutes.PATH + path, "", user, body),
-                                timeout,
+                                givenUp,
                                 CoordinatorPages.USUAL_BYTES)
                         .map(json -> new Standing(machine, json));
     }
@@ -98,7 +99,12 @@ final class AnswerCopies {
     Future<List<Standing>> askAll(String id, String step, String user) {
         return holders().compose(all -> {
             List<Future<Standing>> asked = all.stream()
-                    .map(machine -> send(machine, id + "/" + step, user, ByteBuffer.wrap(new byte[1]), REPLY))
+                    .map(machine -> send(
+                            machine,
+                            id + "/" + step,
+                            user,
+                            ByteBuffer.wrap(new byte[1]),
+                            peers.vertx().timer(REPLY.toMillis())))
                     .toList();
             return Future.join(asked)
                     .transform(_ -> Future.succeededFuture(asked.stream()
@@ -189,6 +195,8 @@ final class AnswerCopies {
     private static final class Holder {
         Transcript.@Nullable Mark had;
         long sentNanos = System.nanoTime() - BEAT_NANOS;
+        Promise<Void> givenUp = Promise.promise();
+        boolean sendsQuestion;
         boolean isBusy;
         boolean isDone;
     }
@@ -213,8 +221,11 @@ final class AnswerCopies {
                 boolean isDone = answer.isOver();
                 for (int i = 0; isCurrent() && i < Math.min(COPIES, all.size()); i++) {
                     Holder holder = holders.computeIfAbsent(all.get(i), _ -> new Holder());
-                    isDone &= holder.isDone
-                            || System.nanoTime() - Math.max(begunNanos, answer.newsNanos) > PUSH.toNanos();
+                    if (holder.sendsQuestion && answer.isOver()) {
+                        holder.givenUp.tryComplete(); // An answer that has ended travels without its question.
+                    }
+                    isDone &=
+                            holder.isDone || System.nanoTime() - Math.max(begunNanos, answer.newsNanos) > LINGER_NANOS;
                     boolean hasNews = holder.had != null
                             && (answer.isOver() || !transcript.mark().equals(holder.had));
                     if (!holder.isBusy
@@ -225,6 +236,8 @@ final class AnswerCopies {
                 }
                 if (isCurrent() && !isDone) {
                     peers.vertx().setTimer(PUSH_MILLIS, _ -> round());
+                } else {
+                    holders.values().forEach(each -> each.givenUp.tryComplete());
                 }
             });
         }
@@ -239,8 +252,10 @@ final class AnswerCopies {
             Transcript.Mark sent = transcript.mark();
             boolean wasOver = answer.isOver();
             holder.isBusy = true;
+            holder.sendsQuestion = holder.had == null && !wasOver;
+            holder.givenUp = Promise.promise();
             holder.sentNanos = System.nanoTime();
-            send(machine, answer.id + "/copy", answer.user, out.asBuffer(), PUSH)
+            send(machine, answer.id + "/copy", answer.user, out.asBuffer(), holder.givenUp.future())
                     .otherwise(new Standing(machine, Replies.object()))
                     .onSuccess(reply -> {
                         holder.isBusy = false;
