@@ -102,6 +102,7 @@ class PlanCommandTest {
         assertEquals(0, run("plan", MODEL, "--nodes", nodes(THREE).toString()), err::toString);
         String text = out.toString(StandardCharsets.UTF_8);
         assertTrue(text.replace('\n', ' ').contains("It runs best on desk and attic, at about "), text);
+        assertTrue(text.contains("for many answers at once"), text);
         assertTrue(text.matches("(?s).*desk +computes layers .*phone +would not make it faster; it keeps .*"), text);
         assertTrue(text.lines().count() < 12 && text.lines().allMatch(line -> line.length() <= 80), text);
     }

@@ -95,6 +95,9 @@ final class PlanText {
                                 plan.path("model").asString() + " has "
                                         + plan.path("layers").asInt() + " layers.",
                                 "It runs best on " + where + ", at about " + rate(one) + " tokens a second.",
+                                working.size() > 1 && plan.path("sequences").isNull()
+                                        ? "That plan is for many answers at once; --sequences 1 plans for one."
+                                        : "",
                                 plan.path("context").asInt(0)
                                                 < plan.path("wanted_context").asInt(0)
                                         ? String.format(
