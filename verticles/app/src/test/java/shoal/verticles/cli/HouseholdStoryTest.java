@@ -19,7 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.testbed.Testbed;
 
 /** Careless {@link Residents} and a careless {@link Family}: everyday commands and requests in an order that a seed draws, between kills and cut links. */
-@Tag("household")
 class HouseholdStoryTest {
     private static final long SEED = Long.getLong("shoal.seed", 1);
     private static final boolean IS_DEEP = Boolean.getBoolean("shoal.deep");
@@ -32,6 +31,7 @@ class HouseholdStoryTest {
     private static final int MOST_MODELS = 5;
 
     @Test
+    @Tag("household")
     void nothingHangsAndNothingIsLost(@TempDir Path directory) throws Exception {
         try (Testbed street = testbed(directory);
                 var threads = Executors.newCachedThreadPool()) {
@@ -49,6 +49,7 @@ class HouseholdStoryTest {
     }
 
     @Test
+    @Tag("removals")
     void aRemovalStaysAndNothingThatWasMadeVanishes(@TempDir Path directory) throws Exception {
         try (Testbed street = Testbed.inJvm(directory);
                 var threads = Executors.newCachedThreadPool()) {
