@@ -35,6 +35,10 @@ class FittingTest {
     }
 
     private static Fitting.Fit place(long... memories) {
+        return fitting(memories).place();
+    }
+
+    private static Fitting fitting(long... memories) {
         var question = new PlacementPlanner.Question(
                 Collections.nCopies(LAYERS.size(), LAYER_BYTES),
                 IntStream.range(0, memories.length)
@@ -48,7 +52,7 @@ class FittingTest {
         List<LayerWeights.Part> parts = LAYERS.stream()
                 .map(layer -> new LayerWeights.Part(layer, LAYER_BYTES, LAYER_BYTES))
                 .toList();
-        return Fitting.dense(List.of(new Fitting.Cut(parts, question))).place();
+        return Fitting.dense(List.of(new Fitting.Cut(parts, question)));
     }
 
     @ParameterizedTest
@@ -143,5 +147,38 @@ class FittingTest {
     void aPlanLeavesRoomForWhatANodeDemands(int modelsOwn, int chosen, int planned) {
         assertEquals(planned, MemoryAccount.wantedContext(modelsOwn, chosen));
         assertTrue(planned >= MemoryAccount.leastContext(MemoryAccount.wantedContext(modelsOwn, 0)));
+    }
+
+    @Test
+    void theLongestContextIsWhatTheWeightsLeave() {
+        Fitting fitting = fitting(32 * (LAYER_BYTES + 6000 * POSITION_BYTES));
+        assertEquals(5000, fitting.longestContext(5000));
+        assertEquals(6000 / 64 * 64, fitting.longestContext(100_000));
+        assertEquals(0, fitting(32 * LAYER_BYTES).longestContext(5000));
+        assertTrue(fitting.place().fetches());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"8000000000, 4096", "12000000000, 32768"})
+    void aSecondMachineIsTakenForARoomyContext(long memory, int context) {
+        Fitting fitting = fitting(memory, memory);
+        assertEquals(context, fitting.roomy(fitting.place()).context());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4096, false, false", "4095, true, false", "0, false, false", "-1, false, true"})
+    void layersSpreadFromANodeThatLacksRoomForItsContextOrItsWeights(
+            int positions, boolean lengthens, boolean endsPaging) {
+        PlacementPlanner.Question question = place(32 * (LAYER_BYTES + positions * POSITION_BYTES), 4_000_000_000L)
+                .cut()
+                .question();
+        var alone = new Placement(Collections.nCopies(32, List.of(id(0))));
+        PlacementPlan halves = PlacementPlanner.predict(
+                question,
+                new Placement(IntStream.range(0, 32)
+                        .mapToObj(layer -> List.of(id(layer / 16)))
+                        .toList()));
+        assertEquals(lengthens, Moving.choose(question, halves, alone) != null);
+        assertEquals(endsPaging, Moving.endsPaging(question, halves, alone));
     }
 }
