@@ -207,6 +207,10 @@ KERNEL void select_blocks(GLOBAL const int *batch, GLOBAL const uint *scores, GL
             out[(wide)GROUP(0) * wanted + next++] = (float)block;
         }
     }
+    /* Attention ignores the places beyond the blocks so far, but the whole row may travel to the next stage. */
+    for (int place = blocks + lane; place < wanted; place += WIDE_LANES) {
+        out[(wide)GROUP(0) * wanted + place] = (float)place;
+    }
 }
 
 /*

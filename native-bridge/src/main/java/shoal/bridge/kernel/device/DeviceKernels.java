@@ -61,6 +61,10 @@ public final class DeviceKernels implements Kernels {
         products = new ProductChoice(device);
     }
 
+    Device device() {
+        return device;
+    }
+
     @Override
     public String name() {
         return device.info().id() + " (" + device.info().name() + ")";
