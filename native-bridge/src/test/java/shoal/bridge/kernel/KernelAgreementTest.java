@@ -134,6 +134,7 @@ class KernelAgreementTest {
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "--add-modules=jdk.incubator.vector",
                         "-XX:MaxVectorSize=" + bytes,
+                        "-Dshoal.seed=" + SEED,
                         "-cp",
                         System.getProperty("java.class.path"),
                         KernelAgreementTest.class.getName())

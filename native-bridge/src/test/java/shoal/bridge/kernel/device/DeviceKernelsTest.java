@@ -66,9 +66,7 @@ public class DeviceKernelsTest extends DeviceTesting {
                             out));
                     return builder.build(in, out, new CacheShape(0, 1, 1));
                 };
-                for (int tokens : new int[] {1, 3, 8, 11, 19}) {
-                    close(program, tokens, 2e-6, type + " " + rows + "x" + columns + " with " + tokens);
-                }
+                close(program, new int[] {1, 3, 8, 11, 19}, 2e-6, type + " " + rows + "x" + columns);
             }
         }
     }

@@ -5,10 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.FloatBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -109,16 +111,30 @@ public abstract class DeviceTesting {
     }
 
     void close(Program program, int tokens, double tolerance, String what) {
+        close(program, new int[] {tokens}, tolerance, what);
+    }
+
+    /** Compares several batches on one scale. A single sum may cancel to nearly 0, and then says nothing of the size of its terms. */
+    void close(Program program, int[] batches, double tolerance, String what) {
         int width;
         try (Arena arena = Arena.ofShared()) {
             width = program.of(oracle, new Random(SEED), arena).input().width();
         }
-        float[] input = coarse(tokens * width, new Random(SEED + tokens));
         assertClose(
-                run(oracle, program, tokens, input),
-                run(device, program, tokens, input),
+                runAll(oracle, program, batches, width),
+                runAll(device, program, batches, width),
                 tolerance,
                 what + " (seed " + SEED + ")");
+    }
+
+    private static float[] runAll(Kernels kernels, Program program, int[] batches, int width) {
+        List<float[]> results = IntStream.of(batches)
+                .mapToObj(tokens -> run(kernels, program, tokens, coarse(tokens * width, new Random(SEED + tokens))))
+                .toList();
+        FloatBuffer all = FloatBuffer.allocate(
+                results.stream().mapToInt(each -> each.length).sum());
+        results.forEach(all::put);
+        return all.array();
     }
 
     /** Differences are measured by the largest value. */
