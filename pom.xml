@@ -407,6 +407,11 @@
         <version>${jazzer.version}</version>
       </dependency>
       <dependency>
+        <groupId>org.pitest</groupId>
+        <artifactId>pitest-entry</artifactId>
+        <version>${pitest.version}</version>
+      </dependency>
+      <dependency>
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit</artifactId>
         <version>${archunit.version}</version>
@@ -567,6 +572,13 @@
               <groupId>org.pitest</groupId>
               <artifactId>pitest-junit5-plugin</artifactId>
               <version>${pitest-junit5.version}</version>
+            </dependency>
+            <!-- For MutantSample. -->
+            <dependency>
+              <groupId>${project.groupId}</groupId>
+              <artifactId>shoal-codec</artifactId>
+              <version>${project.version}</version>
+              <type>test-jar</type>
             </dependency>
           </dependencies>
         </plugin>

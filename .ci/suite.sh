@@ -32,7 +32,7 @@ usage() {
     --list                    names the groups, and runs none
 ./shoal test --full           all three sizes, with the fixed seeds
 ./shoal test --exhaustive     the same, with new seeds in the deep groups
-./shoal test --mutants [--sample] [NAME…]   plants bugs in codec
+./shoal test --mutants [--sample[=SEED]] [NAME…]   plants bugs in codec
 ./shoal test --family NAME    compares an architecture with llama.cpp
 ./shoal test --smollm3        thinking and tool calls with a model of 3B
 END

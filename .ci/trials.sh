@@ -1,12 +1,14 @@
 # The trials of ./shoal test that belong to no suite: each takes hours, or records results. .ci/suite.sh sources this file.
 # shellcheck shell=bash
 
-run_mutants() { # [--sample] [NAME…]: packages of codec, such as residency, or classes, such as serving.Engine
-  local name targets='' tests=shoal.codec.serving.world.ClusterSimTest sample=()
+run_mutants() { # [--sample[=SEED]] [NAME…]: packages of codec, such as residency, or classes, such as serving.Engine
+  local name targets='' tests=shoal.codec.serving.world.ClusterSimTest sample=() seed
   need_maven
   cd "${home:?}" || exit
-  if [ "${1:-}" = --sample ]; then # All mutants take hours. These are spread evenly over each class.
-    sample=('-Dfeatures=+CLASSLIMIT(limit[2])')
+  if [[ ${1:-} =~ ^--sample(=([0-9]+))?$ ]]; then # All mutants take hours.
+    seed=${BASH_REMATCH[2]:-$RANDOM}
+    sample=("-Dfeatures=+SAMPLE(seed[$seed])")
+    echo "To draw this sample again: --sample=$seed"
     shift
   fi
   [ $# -gt 0 ] || set -- serving pipeline residency member models
