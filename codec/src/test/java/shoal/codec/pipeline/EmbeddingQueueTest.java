@@ -115,7 +115,9 @@ class EmbeddingQueueTest {
     private void expire(Duration after) {
         now += after.toNanos();
         assertEquals(now, queue.deadlineNanos());
+        int before = outcomes.size();
         feed(new Input.Tick());
+        assertEquals(before + 1, outcomes.size());
     }
 
     private void ready() {
@@ -152,5 +154,17 @@ class EmbeddingQueueTest {
 
     private static float hash(int[] text) {
         return Arrays.hashCode(text) % 1_000_003;
+    }
+
+    @Test
+    void aFailoverHasItsTimeFromTheLossOn() {
+        ready();
+        feed(new Input.Submit(1, List.of(new int[256], new int[256])));
+        assertEquals(1, sent.size());
+        now += STALL.toNanos() / 2;
+        feed(new Input.Lost("gone"));
+        answer();
+        expire(STALL);
+        assertEquals(Map.of(1L, ErrorCode.LOST), outcomes);
     }
 }

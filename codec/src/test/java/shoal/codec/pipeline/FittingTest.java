@@ -181,4 +181,12 @@ class FittingTest {
         assertEquals(lengthens, Moving.choose(question, halves, alone) != null);
         assertEquals(endsPaging, Moving.endsPaging(question, halves, alone));
     }
+
+    @Test
+    void aContextGetsWhatTheWeightsAndThreeStatesLeave() {
+        var stage = new MemoryAccount.Stage(1000, 10, 100);
+        var account = new MemoryAccount(4600, List.of(stage, stage));
+        assertEquals(100, account.longestContext(4096));
+        assertEquals(1300, account.shareOf(stage, 100));
+    }
 }

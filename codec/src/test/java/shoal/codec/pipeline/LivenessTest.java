@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -223,5 +224,17 @@ final class LivenessTest {
         assertEquals(List.of(), world.news);
         world.runFor(400);
         assertEquals(1, world.news.size());
+    }
+
+    @Test
+    void aMachineIsLostBetweenTwoBeatsAndALateTimerExcusesNothing() {
+        var watch = new Liveness(Bounds.CLOSE, Bounds.CLOSE);
+        watch.handle(new Input.Reached(), 5000 * MILLI);
+        watch.handle(new Input.Heard(0), 5010 * MILLI);
+        LongStream.of(5300, 5600, 5700).forEach(millis -> watch.handle(new Input.Tick(), millis * MILLI));
+        assertEquals(5730 * MILLI, watch.deadlineNanos());
+        assertEquals(
+                List.of(new Effect.Lost("it has been silent for 720 ms")),
+                watch.handle(new Input.Tick(), 5730 * MILLI));
     }
 }

@@ -104,4 +104,20 @@ final class PlanReportTest {
                 Map.of("ms_per_token", 30.0, "experts_in_memory", 0.5, "nodes", List.of("desk"), "shares", Map.of()),
                 report.get("paged"));
     }
+
+    @Test
+    void aNodeThatChangesNothingIsLeftOverAndAGuessedOneHasARange() {
+        Map<String, Object> twins = report(question(1, node(1, 20, 4), node(2, 20, 4)));
+        assertEquals(
+                1,
+                Stream.of("desk", "laptop")
+                        .filter(name -> entry(twins, name).get("why").toString().endsWith("no better than without"))
+                        .count());
+        var guessed = new PlacementPlanner.Candidate(
+                id(1), 20, Set.of(), 0, List.of(2_000_000L, 2_000_000L), new PlacementPlanner.Doubt(0.5, 3));
+        Map<?, ?> desk = entry(report(question(1, guessed, node(2, 20, 4))), "desk");
+        assertEquals(
+                List.of(2.0, 12.0, "pinned to shard 0"),
+                Stream.of("ms_at_least", "ms_at_most", "why").map(desk::get).toList());
+    }
 }

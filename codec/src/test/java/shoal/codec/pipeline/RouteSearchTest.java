@@ -10,11 +10,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RouteSearchTest {
@@ -77,6 +80,21 @@ class RouteSearchTest {
             this.barred = barred;
             owners = new int[world.bytes.length];
             go(0);
+        }
+
+        /** What one assignment costs; null if it is not allowed. */
+        static RouteSearch.Route of(World world, int must, int[] owners) {
+            var one = new Trial(world, must, owners);
+            one.judge();
+            return one.best;
+        }
+
+        private Trial(World world, int must, int[] owners) {
+            this.world = world;
+            this.must = must;
+            this.owners = owners;
+            order = order(1, false);
+            barred = -1;
         }
 
         private void go(int part) {
@@ -259,5 +277,59 @@ class RouteSearchTest {
         RouteSearch.Route found = new RouteSearch(nanos, new long[nodes][parts], bytes, memory, links).best(1, false);
 
         assertEquals(10 * parts + parts + 1, found.total());
+    }
+
+    private static RouteSearch withPrivateEnds(World world, int... trustedNodes) {
+        int parts = world.bytes.length;
+        var trusted = new boolean[world.memory.length];
+        var ends = new boolean[parts];
+        var barred = new long[trusted.length][parts];
+        IntStream.of(trustedNodes).forEach(node -> trusted[node] = true);
+        for (int end : new int[] {0, parts - 1}) {
+            ends[end] = true;
+            IntStream.range(0, trusted.length).forEach(node -> barred[node][end] = trusted[node] ? 0 : 1);
+        }
+        return world.search().withPrivacy(trusted, ends, barred);
+    }
+
+    @Test
+    void aRouteAmongManyNodesCostsWhatItSaysAndUsesTheNodeThatItMust() {
+        for (int seed = 1; seed <= 20; seed++) {
+            World world = World.of(new Random(seed), 18, 8, false);
+            int must = seed % 3;
+            Arrays.fill(world.memory, 0, 4, 12);
+            RouteSearch.Route found = (seed % 2 == 0 ? world.search() : withPrivateEnds(world, 3))
+                    .through(must)
+                    .best(seed % 5, seed % 4 == 0);
+            RouteSearch.Route real = Trial.of(world, must, found.owners());
+            assertEquals(
+                    List.of(real.total(), real.slowest(), real.missing()),
+                    List.of(found.total(), found.slowest(), found.missing()),
+                    "seed " + seed);
+        }
+    }
+
+    /** With equal links and one part for each node, the order of the nodes does not matter. */
+    @Test
+    void ofManyNodesTheFastestAreTaken() {
+        World world = World.of(new Random(1), 18, 4, true);
+        Arrays.fill(world.bytes, 1);
+        Arrays.fill(world.memory, 1);
+        Stream.of(world.links).forEach(row -> Arrays.fill(row, 2));
+        Arrays.setAll(
+                world.nanos,
+                node -> LongStream.generate(() -> 10 + node * 7 % 18).limit(4).toArray());
+        assertEquals(10 + 11 + 12 + 13 + 5 * 2, world.search().best(1, false).total());
+        assertEquals(
+                17 + 10 + 11 + 24 + 5 * 2,
+                withPrivateEnds(world, 1, 2).best(1, false).total());
+        world.memory[0] = 4;
+        assertEquals(4 * 10 + 2 * 2, world.search().through(0).best(1, false).total());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 200, true", "3, 26, true", "3, 27, false", "6, 6, true", "6, 7, false"})
+    void everyRouteIsTriedOnlyWhereThatIsQuick(int nodes, int parts, boolean exact) {
+        assertEquals(exact, World.of(new Random(1), nodes, parts, true).search().isExact());
     }
 }

@@ -22,4 +22,22 @@ class RunAheadTest {
                 List.of(10, 11),
                 sequence.ahead.flights.stream().map(Guesses.Flight::end).toList());
     }
+
+    /** A step takes two equal stages 10 ms each, and 100 ms on the links. */
+    @Test
+    void theSlowestStageIsFreeOnceTheSlicesBeforeHavePassedIt() {
+        var policy = new DraftPolicy();
+        var links = new CostModel();
+        var ahead = new RunAhead(links, policy.costs());
+        policy.learn(1, false, 0, 20_000);
+        links.learn(1, List.of(10_000, 10_000), 100_000, false);
+        IntStream.range(0, 60).forEach(_ -> ahead.learn(10_000, 20_000));
+        assertEquals(80_000, ahead.idleMicros(4), 1);
+        assertEquals(0, ahead.idleMicros(10), "less than a quarter of a round trip");
+        var batch = new MicroBatch(1, List.of(new Slice(1, 9, 1, true)), List.of(sequence(10)), null, 1_000_000_000, 1);
+        batch.alone = false;
+        ahead.sent(batch);
+        ahead.sent(batch);
+        assertEquals(1_020_000_000, ahead.freeNanos(), 100);
+    }
 }

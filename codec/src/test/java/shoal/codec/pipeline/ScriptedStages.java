@@ -33,6 +33,7 @@ final class ScriptedStages {
     Epoch epoch = Epoch.FIRST;
     StageTraits traits = StageTraits.PLAIN;
     long linkMillis;
+    Effect.Guess guess;
     private long nowNanos = Duration.ofSeconds(1).toNanos();
 
     ScriptedStages(int maxActive, int maxQueued, Drafting drafting) {
@@ -145,8 +146,10 @@ final class ScriptedStages {
             case Effect.Send _, Effect.Proven _ -> "";
             case Effect.Release(Frame.Release release) -> "release " + release.sessions();
             case Effect.Emit emit -> "token of " + emit.session();
-            case Effect.Guess wish ->
-                "guess " + wish.most() + " after " + wish.tokens().size();
+            case Effect.Guess wish -> {
+                guess = wish;
+                yield "guess " + wish.most() + " after " + wish.tokens().size();
+            }
             default -> Brief.of(effect);
         };
     }

@@ -1,8 +1,12 @@
 package shoal.codec.pipeline;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Arrays;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -27,5 +31,16 @@ class SitesTest {
         }
 
         assertEquals(may, new Sites(links).mayGoOn(Integer.parseInt(used.substring(2), 2), last, next));
+    }
+
+    @Test
+    void aRouteThatBeginsFarAwayEndsAtHome() {
+        long far = LinkTimes.FAR_NANOS;
+        var apart =
+                new Sites(new long[][] {{0, far, far, far}, {far, 0, far, 0}, {far, far, 0, far}, {far, 0, far, 0}});
+        assertTrue(apart.areSeveral());
+        assertArrayEquals(new int[] {0, 2, 1}, apart.together(new int[] {0, 1, 2}));
+        assertArrayEquals(new int[] {1, 2, 0}, apart.together(new int[] {1, 2, 0}));
+        assertFalse(new Sites(new long[3][3]).areSeveral());
     }
 }

@@ -1,6 +1,7 @@
 package shoal.codec.pipeline;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
@@ -9,6 +10,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.draft.StepCosts;
+import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
 class SpeculationTest {
@@ -95,5 +100,30 @@ class SpeculationTest {
         assertEquals(20, asking.millisLeft());
         assertEquals("1:4-5", asking.expire());
         assertEquals("1:5-6; token of 1", asking.back());
+    }
+
+    @Test
+    void aWrongDraftIsOverwrittenAtOnceAndWhatRanAheadOfItCountsForNothing() {
+        stages.traits = new StageTraits(List.of(), 256, false, true, false);
+        stages.linkMillis = 100;
+        warmUp(2);
+        stages.submit(1, 4, 900);
+        stages.back();
+        stages.expire();
+        assertTrue(stages.back(List.of(new Frame.SampledToken(1, 5, 9, 0, List.of(), SamplingState.START)))
+                .startsWith("1:5-"));
+        assertFalse(stages.fail(ErrorCode.INTERNAL, 1).contains("Fail"));
+        assertTrue(stages.back().contains("token of 1; token of 1"));
+    }
+
+    @Test
+    void aDriverOfAnEarlierVersionStillGuesses() {
+        var asking = new ScriptedStages(8, 8, Drafting.NONE);
+        asking.ready(1, 1000);
+        asking.warmUp();
+        asking.scheduler.withDraftModel();
+        asking.submit(1, 4, 3);
+        asking.back();
+        assertEquals("1:4-6", asking.feed(new Input.Guessed(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
     }
 }

@@ -437,4 +437,67 @@ Try(0-0@a, 1-1@c, epoch 0, PT5S)""", feed(new UpkeepInput.Work()));
         assertEquals("", feed(new UpkeepInput.Described(member(2, 4000, LAYERS.get(1)))));
         assertEquals("StandBy([null, null])", feed(new UpkeepInput.Described(member(2, 4000, LAYERS.get(1)))));
     }
+
+    @Test
+    void aSpareThatStillLoadsGivesWayToTheStageOfItsNode() {
+        meet(true, 2000, 2000);
+        serve(0, 1, 1000);
+        feed(new UpkeepInput.Came(member(2, 2000)));
+        feed(new UpkeepInput.Came(member(3, 2000)));
+        lose(1);
+        assertEquals("unload 0-0@c", planned(0, 2, 1000));
+    }
+
+    @Test
+    void aMoveEndsWithTheNodeThatItWaitsForAndIsTriedAgainOnItsReturn() {
+        meet(false, 2000, 2000, 2000, 2000);
+        serve(0, 1, 1000);
+        planned(0, 2, 1000);
+        assertFalse(lose(3).contains("stay"));
+        assertEquals("""
+node c is lost: silent
+layers stay where they are: node c is lost: silent
+Watch([a, b])
+StandBy([null, null])""", lose(2));
+        feed(new UpkeepInput.Came(member(2, 2000)));
+        assertTrue(planned(0, 2, 1000).contains("load 1-1@c"));
+        assertFalse(feed(new UpkeepInput.WantsToLeave(id(2))).contains("Relieve"));
+    }
+
+    @Test
+    void aSpareThatHasFailedIsTriedAgainWhenTheNodesOrTheirMemoryChange() {
+        meet(true, 2000, 2000);
+        serve(0, 1, 1000);
+        for (UpkeepInput change : List.of(
+                new UpkeepInput.Came(member(2, 4000)),
+                new UpkeepInput.Room(false, false),
+                new UpkeepInput.Came(member(2, 4000)))) {
+            assertTrue(feed(change).contains("SPARE"), change::toString);
+            while (!transfers.isEmpty()) {
+                refused(ErrorCode.MEMORY);
+            }
+        }
+    }
+
+    @Test
+    void aNodeThatChangesItsMindEndsTheDrain() {
+        meet(false, 2000, 2000);
+        serve(0, 1, 1000);
+        answers = 1;
+        feed(new UpkeepInput.WantsToLeave(id(1)));
+        feed(new UpkeepInput.NotPlanned(planTicket, "too little memory", true));
+        feed(new UpkeepInput.Came(member(1, 2000, LAYERS.get(1))));
+        assertNotNull(upkeep.ready());
+    }
+
+    @Test
+    void aNodeThatJoinsEndsTheWaitForOneAtOnce() {
+        meet(false, 2000, 2000);
+        serve(0, 1, 1000);
+        lose(1);
+        feed(new UpkeepInput.NotPlanned(planTicket, "too little memory", true));
+        assertEquals("Waiting()\nplan, keeping", feed(new UpkeepInput.Came(member(2, 2000))));
+        feed(new UpkeepInput.Silent(id(2)));
+        assertFalse(planned(0, 2, 1000).contains("load "));
+    }
 }

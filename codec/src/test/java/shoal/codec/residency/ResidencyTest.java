@@ -246,4 +246,53 @@ class ResidencyTest {
                 .forEach(length -> assertThrows(
                         MalformedException.class, () -> Report.of(new Frame.Residency(bytes.slice(0, length)))));
     }
+
+    @Test
+    void aPinnedModelThatLacksRoomTakesItFromAGuest() {
+        has(model("pinned", 40), model("guest", 40));
+        use("guest");
+        simulation.runFor(Duration.ofSeconds(60));
+        assertEquals(Set.of("pinned", "guest"), loaded);
+        becomes("pinned", Runner.State.LACKS_ROOM);
+        simulation.runFor(Duration.ofSeconds(31));
+        assertEquals(Set.of("pinned"), loaded);
+    }
+
+    @Test
+    void answersThatHaveLostTheirMemoryGetRoomBeforeAModelThatWaitedLonger() {
+        has(model("a", 40), model("b", 40));
+        ask("a");
+        outcome = Runner.State.LOADING;
+        ask("b");
+        becomes("a", Runner.State.LACKS_ROOM);
+        simulation.runFor(Duration.ofSeconds(3));
+        assertEquals(Set.of("a"), loaded);
+    }
+
+    @Test
+    void aModelWaitsAMomentForTheLayersOfTheLastOneToGo() {
+        has(model("a", 100), model("b", 100));
+        use("a");
+        machine.feed(new ResidencyInput.Holds(Set.of("a")));
+        ask("b");
+        simulation.runFor(Duration.ofSeconds(2));
+        assertEquals(Set.of(), loaded);
+        simulation.runFor(Duration.ofMillis(1500));
+        assertEquals(Set.of("b"), loaded);
+    }
+
+    @Test
+    void onlyASmallModelOvertakesOneThatWaitsForRoom() {
+        has(model("a", 60), model("b", 60), model("medium", 7), model("small", 6));
+        Stream.of("a", "b", "medium", "small").forEach(this::ask);
+        assertEquals(Set.of("a", "small"), loaded);
+    }
+
+    @Test
+    void aKeptModelReturnsOnlyWhenAllGuestsHaveLeft() {
+        has(model("kept", 60), model("guest", 60), model("small", 1));
+        use("guest", "small");
+        machine.feed(new ResidencyInput.Unload("guest"));
+        assertEquals(Set.of("small"), loaded);
+    }
 }

@@ -7,11 +7,13 @@ import static shoal.codec.serving.PlainSurroundings.id;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Duty;
+import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
 
@@ -102,5 +104,41 @@ final class AnswerOwnerTest {
         move();
 
         assertEquals(now + 400 * MILLI, owner.deadlineNanos());
+    }
+
+    @Test
+    void aSilentCoordinatorIsAskedFirstAndLeftOnlyIfItsReplyIsLate() {
+        now = 5000 * MILLI;
+        assertEquals(
+                List.of(new AnswerOwner.Effect.Start<>(1, id(1), Progress.NONE)),
+                feed(new AnswerOwner.Input.Begin<>(id(1))));
+        feed(new AnswerOwner.Input.Known<>(List.of(id(2))));
+        assertEquals("[Ask(b)]", Brief.of(tick()));
+        feed(new AnswerOwner.Input.Replied<>(id(1), Duty.SERVING, ""));
+        assertEquals(now + 400 * MILLI, owner.deadlineNanos());
+        assertEquals(
+                "[[Ask(b)], [], [], [Discover(), Ask(c)]]",
+                Brief.of(Stream.generate(this::tick).limit(4).toList()));
+        assertEquals(
+                List.of(
+                        new AnswerOwner.Effect.Stop<>(1),
+                        new AnswerOwner.Effect.Start<>(2, id(2), new Progress(List.of(), Provenance.NONE, 1))),
+                feed(new AnswerOwner.Input.Replied<>(id(2), Duty.RECOVERING, "")));
+        tick();
+        token(2, 0, 10);
+        assertEquals(now + 400 * MILLI, owner.deadlineNanos());
+        assertEquals("[Stop(2)]", Brief.of(feed(new AnswerOwner.Input.Cancel<>())));
+    }
+
+    @Test
+    void aSuccessorThatIsTakingOverIsWaitedFor() {
+        move();
+        feed(new AnswerOwner.Input.Broken<>(2, "it has left"));
+        assertEquals(now + 100 * MILLI, owner.deadlineNanos());
+        while (now < 120_000 * MILLI) {
+            tick();
+            feed(new AnswerOwner.Input.Replied<>(id(1), Duty.TAKING_OVER, ""));
+        }
+        assertEquals("[Discover(), Ask(b)]", Brief.of(tick()));
     }
 }

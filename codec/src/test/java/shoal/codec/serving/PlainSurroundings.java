@@ -35,7 +35,7 @@ public class PlainSurroundings extends SimSurroundings {
         return new Contact(node, List.of(new Endpoint("127.0.0.1", 9)));
     }
 
-    /** It has no embeddings , and keeps every long prefix. */
+    /** It has no embeddings, and keeps every long prefix. */
     public static EngineSettings settings(
             Set<Integer> endTokens, Scheduler.Settings scheduling, EngineSettings.Auditing auditing) {
         return new EngineSettings("model", Hash256.ZERO, 1 << 20, endTokens, scheduling, null, true, 0, auditing);
@@ -79,13 +79,16 @@ public class PlainSurroundings extends SimSurroundings {
                         .toList());
     }
 
-    /** @param token by its position */
-    public static EngineInput sampled(NodeId sender, BatchHead head, IntUnaryOperator token) {
-        List<Frame.SampledToken> tokens = head.slices().stream()
+    static List<Frame.SampledToken> tokensOf(BatchHead head, IntUnaryOperator token) {
+        return head.slices().stream()
                 .filter(Slice::sample)
                 .map(slice -> new Frame.SampledToken(
                         slice.session(), slice.end(), token.applyAsInt(slice.end()), 0, List.of(), SamplingState.START))
                 .toList();
+    }
+
+    /** @param token by its position */
+    public static EngineInput sampled(NodeId sender, BatchHead head, IntUnaryOperator token) {
         return new EngineInput.Heard(
                 sender,
                 new Frame.TokensSampled(
@@ -93,7 +96,7 @@ public class PlainSurroundings extends SimSurroundings {
                         head.epoch(),
                         head.number(),
                         Collections.nCopies(head.lastStage() + 1, 1),
-                        tokens));
+                        tokensOf(head, token)));
     }
 
     @Override

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -12,19 +13,24 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Journal;
+import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
 
 /** How long a standby that has taken over keeps the answers in its journal. */
 final class ReplicationTest {
     private static final long MINUTE = Duration.ofMinutes(1).toNanos();
 
     private final Journal journal = new Journal();
+    private final List<Object> told = new ArrayList<>();
     private long now;
 
     private Replication replication() {
-        return new Replication(journal, () -> now, _ -> {}, (_, _) -> {}, _ -> {});
+        return new Replication(journal, () -> now, told::add, (_, event) -> told.add(event), _ -> told.add("given up"));
     }
 
     private static Frame.JournalBegun begun() {
@@ -68,5 +74,45 @@ final class ReplicationTest {
         replication.ended(later, mayBeResumed);
         assertEquals(mayBeResumed, isKeptAt(replication, 6 * MINUTE - 1));
         assertFalse(isKeptAt(replication, 6 * MINUTE));
+    }
+
+    @Test
+    void anAnswerWaitsForItsStandbyAndEndsIfThatIsLostBeforeItKnowsOfOtherKernels() {
+        Replication replication = replication();
+        RequestState row = row(1);
+        NodeId standby = PlainSurroundings.id(0);
+        var token = new RequestEvent.Token(0, new ChosenToken(5, 0, List.of(), SamplingState.START), Provenance.NONE);
+        replication.came(standby, 1);
+        replication.placed(row.through, Provenance.of("cpu"));
+        replication.begin(row, begun());
+        replication.tell(row, token);
+        assertFalse(told.contains(token));
+        replication.heard(standby, journal.written());
+        assertEquals(token, told.getLast());
+        replication.placed(row.through, Provenance.of("gpu"));
+        replication.left(standby);
+        assertEquals("given up", told.getLast());
+        assertFalse(journal.has("answer"));
+    }
+
+    @Test
+    void aSlowStandbyHoldsUpAnEndForOneSecondAndAnotherAnswerNotAtAll() {
+        Replication replication = replication();
+        RequestState row = row(1);
+        var end = new RequestEvent.Finished(Frame.StopReason.EOS, row.through, Provenance.NONE, 0, null);
+        replication.came(PlainSurroundings.id(0), 1);
+        replication.begin(row, begun());
+        replication.tell(row, end);
+        assertEquals("Replicate(a, JournalEnded(answer, true, EOS))", Brief.of(told.getLast()));
+        told.clear();
+        replication.tell(row(2), end);
+        assertEquals(end, told.removeLast());
+        assertTrue(isKeptAt(replication, MINUTE / 60));
+        assertEquals(end, told.removeLast());
+        assertEquals("""
+Note(true, coordinator a, which stands by, is too slow; going on without it)
+DropFollower(a)""", Brief.lines(told));
+        replication.close();
+        assertFalse(journal.has("answer"));
     }
 }

@@ -1,0 +1,261 @@
+package shoal.codec.serving;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Privacy;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.Duty;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+
+/** A model of one layer on node a. Node f is another coordinator. */
+class CoordinatorTest extends ScriptedNodes {
+    private static final List<LayerRange> CUT = List.of(new LayerRange(0, 0));
+
+    private final Coordinator coordinator = new Coordinator(
+            new Coordinator.Settings(
+                    SETTINGS,
+                    new Upkeep.Settings(1, false, 1),
+                    new Coordinator.WarmUp(List.of(3, 4), Long.MAX_VALUE, Duration.ofSeconds(4))),
+            this);
+
+    @Override
+    List<CoordinatorEffect> handle(CoordinatorInput input) {
+        return coordinator.handle(input, nowNanos);
+    }
+
+    @Override
+    public int longestContext() {
+        return 1000;
+    }
+
+    private String tell(UpkeepInput news) {
+        return feed(new CoordinatorInput.Placement(news));
+    }
+
+    private String elect(Succession.Input news) {
+        return feed(new CoordinatorInput.Election(news));
+    }
+
+    private String backs(NodeId holder) {
+        return elect(new Succession.Input.Reported(id(0), new Frame.Lease(holder, 1, true, 0, 0)));
+    }
+
+    private String begin(boolean leads) {
+        tell(new UpkeepInput.Found(
+                new ModelParts(CUT, List.of(1000L), CutCosts.even(CUT, 1, 1000), Privacy.NONE), CUT));
+        tell(new UpkeepInput.Came(new Member(id(0), 1064, null, Set.of(), Set.of(), "")));
+        pages = 4;
+        return elect(new Succession.Input.Begin(leads));
+    }
+
+    private void plan() {
+        backs(self().id());
+        tell(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), CUT, List.of(id(0)), 0, 64));
+    }
+
+    private void sendCanary() {
+        begin(true);
+        plan();
+        tell(new UpkeepInput.Loaded(last(UpkeepEffect.Load.class).ticket()));
+        join();
+    }
+
+    private void serve() {
+        sendCanary();
+        back();
+        assertEquals("Ready", join());
+    }
+
+    private String state() {
+        return coordinator.duty(nowNanos) + " " + coordinator.loadState(() -> true, true);
+    }
+
+    @Test
+    void aFirstPipelineWarmsUpUntilItsTimeIsSpent() {
+        serve();
+        assertEquals("SERVING READY", state());
+        assertEquals(
+                new CoordinatorCard(id(0), "m", ModelFacts.UNKNOWN, Duty.SERVING, true, "", true),
+                coordinator.card(id(0), "m", ModelFacts.UNKNOWN, nowNanos));
+        assertEquals(
+                "warming up until the first request, for 4 s at most (coordinator.warmUpSeconds); read 0-2",
+                after(0.3));
+        nextToken = END;
+        assertEquals("release [104]; read 0-2", back());
+        nextToken = 5;
+        assertEquals("read 2-3", back());
+        tokenMicros = 4_000_000;
+        assertEquals("read 3-4; close a", back());
+    }
+
+    @Test
+    void aRequestEndsTheWarmUpAndHasTheNodesWatchedClosely() {
+        serve();
+        assertTrue(submit(1, 3, 1).startsWith("close a"));
+        back();
+        assertEquals("", after(4));
+        assertEquals("Watch([])", after(1));
+        assertTrue(submit(2, 3, 1).endsWith("Watch([a])"));
+        assertEquals(
+                "Waiting(the swarm waits for a node to join: its last one, a, is lost. Start a node.); node a, which ran layers 0-0, is lost: silent; 2 Interrupted; Discover(); waiting for a node to join, and has 0",
+                tell(new UpkeepInput.Went(id(0), "silent")));
+        assertEquals("RECOVERING STUCK", state());
+        assertEquals(last(UpkeepEffect.Waiting.class).reason(), coordinator.waitingReason());
+    }
+
+    @Test
+    void aCanaryHasAMinuteFromTheLastWordOfAStage() {
+        sendCanary();
+        after(50);
+        assertEquals("NOT_READY LOADING", state());
+        feed(new EngineInput.Heard(id(0), new Frame.Computing(underWay.element().pipeline(), Epoch.FIRST)));
+        after(19);
+        assertEquals("TAKING_OVER LOADING", state());
+        after(1);
+        assertEquals("NOT_READY LOADING", state());
+        after(40);
+        assertEquals(
+                "the swarm is not ready: the canary token did not pass: a step did not come back within 110000 ms",
+                Brief.of(coordinator.whyNotReady()));
+    }
+
+    @Test
+    void aCanaryEndsWithItsConnection() {
+        sendCanary();
+        feed(new EngineInput.Disconnected(id(0), "a is gone"));
+        assertEquals("the swarm is not ready: the canary token did not pass: a is gone", coordinator.whyNotReady());
+    }
+
+    @Test
+    void aCanaryEndsWithAStagesFailure() {
+        sendCanary();
+        BatchHead head = underWay.element();
+        feed(new EngineInput.Heard(
+                id(0),
+                new Frame.StageFailed(
+                        head.pipeline(),
+                        head.epoch(),
+                        head.number(),
+                        List.of(head.slices().getFirst().session()),
+                        ErrorCode.INTERNAL,
+                        "no")));
+        assertEquals("the swarm is not ready: the canary token did not pass: no", coordinator.whyNotReady());
+    }
+
+    @Test
+    void aPromptThatOutgrowsTheStagesCallsForRoomWhichIsKeptForHalfAnHour() {
+        assertEquals(Integer.MAX_VALUE, coordinator.contextLength());
+        serve();
+        assertEquals(1000, coordinator.contextLength());
+        tell(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(), List.of(), 0));
+        assertTrue(submit(1, 90, 10).endsWith("Improve"));
+        assertEquals(
+                "the machines hold a context of 64 tokens now, and a longer answer waits for more memory",
+                coordinator.awaited());
+        after(1000);
+        submit(2, 3, 1);
+        back();
+        after(799);
+        assertEquals(200, coordinator.neededContext());
+        after(1);
+        assertEquals(0, coordinator.neededContext());
+        submit(3, 40, 1);
+        back();
+        after(1000);
+        submit(4, 20, 1);
+        back();
+        after(1000);
+        assertEquals(40, coordinator.neededContext());
+    }
+
+    @Test
+    void tooLittleMemoryIsToldOnlyOnceTheNodesHaveHadTheirSay() {
+        assertEquals("Leads(1, null); Watch([a])", begin(true));
+        after(2);
+        assertEquals("NOT_READY LOADING", state());
+        after(18);
+        assertEquals("NOT_READY STUCK", state());
+        backs(self().id());
+        tell(new UpkeepInput.NotPlanned(last(UpkeepEffect.Plan.class).ticket(), "too little memory", true));
+        assertEquals("NOT_READY LACKS_ROOM", state());
+    }
+
+    @Test
+    void aStandbyTakesOverTheLeadersStagesAndDoesNotWarmThemUp() {
+        begin(false);
+        assertEquals("NOT_READY STARTING", state());
+        assertEquals("Follow(f)", feed(new CoordinatorInput.JournalFrame(id(5), true, new Frame.JournalOpened(3))));
+        feed(new CoordinatorInput.JournalFrame(
+                id(5),
+                true,
+                new Frame.JournalPlaced("cpu", pipeline(epoch, IntStream.of(0)).entries())));
+        assertEquals("STANDING_BY STANDS_BY", state());
+        assertEquals(
+                "the swarm is not ready here: this coordinator stands by for coordinator f.",
+                Brief.of(coordinator.whyNotReady()));
+        assertEquals("Unfollow(f); Watch([a])", elect(new Succession.Input.Ended(id(5))));
+        assertEquals("TAKING_OVER STARTING", state());
+        assertEquals("Leads(4, Provenance(cpu, true))", backs(null));
+        assertEquals("TAKING_OVER LOADING", state());
+        assertEquals("join epoch 0: 0-0@a", backs(self().id()));
+        join();
+        assertTrue(back().contains("close a"));
+    }
+
+    @Test
+    void aLeaderWhoseNodeBacksAnotherStepsDownAndCanLeadAgain() {
+        serve();
+        assertEquals("close a; close a; Watch([]); SteppedDown()", backs(id(5)));
+        assertEquals("TAKING_OVER STARTING", state());
+        after(3);
+        backs(null);
+        assertEquals("Plan; Watch([])", backs(self().id()));
+    }
+
+    @Test
+    void aNodeThatHasWorkedUnderALaterTermDeposesANewLeader() {
+        sendCanary();
+        back();
+        outrankedBy = 9;
+        assertTrue(join().contains("SteppedDown()"));
+    }
+
+    @Test
+    void aRequestWaitsForAFailoverAsLongAsItsCanaryIsComputed() {
+        serve();
+        assertTrue(feed(new EngineInput.Disconnected(id(0), "a is gone")).contains("join epoch 1"));
+        assertEquals("RECOVERING READY", state());
+        submit(1, 3, 1);
+        join();
+        after(50);
+        feed(new EngineInput.Heard(id(0), new Frame.Computing(underWay.element().pipeline(), new Epoch(1))));
+        after(50);
+        assertEquals(1, coordinator.requestCount());
+    }
+
+    @Test
+    void aNodeThatWantedToLeaveBeforeItBackedTheLeaderIsLetGo() {
+        begin(true);
+        tell(new UpkeepInput.WantsToLeave(id(0)));
+        assertTrue(backs(self().id()).contains("Relieve(a)"));
+    }
+}
