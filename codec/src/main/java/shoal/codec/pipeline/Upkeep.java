@@ -103,8 +103,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
     public String awaited() {
-        boolean repeatsFailure = setbacks.wasLoad() && !isAdvancing();
-        return routes.job == null || routes.job.phase != Phase.LOADING || repeatsFailure
+
+        return routes.job == null || routes.job.phase != Phase.LOADING || repeatsFailure()
                 ? ""
                 : layers.stageLoads().describe(routes.job.awaited);
     }
@@ -114,15 +114,18 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         return routes.advancedNanos();
     }
 
-    private boolean isAdvancing() {
-        return advancedNanos() > turn.nowNanos() - 2 * RouteLoading.LOOK_AT_LOADS.toNanos();
+    /** Whether the last attempt failed at a load, and the present one has come no further. */
+    private boolean repeatsFailure() {
+        return setbacks.wasLoad() && advancedNanos() <= turn.nowNanos() - 2 * RouteLoading.LOOK_AT_LOADS.toNanos();
     }
 
     /** Returns whether another node must join first, because the nodes are too few or have too little memory. */
     public boolean waitsForNodes() {
         return working
                 && ready() == null
-                && (routes.draining || roster.working().size() < routes.needed || setbacks.lacksMemory());
+                && (routes.draining
+                        || roster.working().size() < routes.needed
+                        || setbacks.lacksMemory() && (isStuck() || repeatsFailure()));
     }
 
     /** Whether the last attempt found too little memory, and the present one has found no more. */

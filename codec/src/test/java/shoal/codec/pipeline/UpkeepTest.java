@@ -500,4 +500,15 @@ StandBy([null, null])""", lose(2));
         feed(new UpkeepInput.Silent(id(2)));
         assertFalse(planned(0, 2, 1000).contains("load "));
     }
+
+    @Test
+    void noFurtherNodeIsAskedForWhileTheOneThatWasMissingLoads() {
+        meet(false, 900, 900);
+        feed(new UpkeepInput.Work());
+        feed(new UpkeepInput.NotPlanned(planTicket, "too little memory", true));
+        assertTrue(upkeep.waitsForNodes());
+        feed(new UpkeepInput.Came(member(2, 4000)));
+        planned(2, 2, 1000);
+        assertFalse(upkeep.waitsForNodes());
+    }
 }
