@@ -28,7 +28,7 @@ final class KeptAnswerStoryTest {
 
     @Test
     void anAnswerOutlivesItsClientAndItsMachineAndIsChargedOnce(@TempDir Path directory) throws Exception {
-        try (Testbed testbed = Checkout.story(directory)) {
+        try (Testbed testbed = Checkout.storyWithLinks(directory)) {
             Computer desk = testbed.on("desk").up(Checkout.MODEL.toString(), Checkout.WITHOUT_DRAFTS);
             Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
             String ann = desk.command("people", "add", "Ann", "--key");

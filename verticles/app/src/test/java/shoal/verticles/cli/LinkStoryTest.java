@@ -64,7 +64,7 @@ final class LinkStoryTest {
             assertTrue(answer.told().getFirst().last().at("/shoal/recoveries").asInt() > 0);
 
             laptop.reconnect();
-            desk.awaitLog("is there again");
+            desk.awaitLog("laptop stands by for layers");
             assertEquals(answer.texts(), List.of(Streams.answer(laptop.restart(), 200)));
         }
     }
