@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Judges a file's owner and mode for {@link ForeignWriters}. Names are looked up only where numbers do not decide, since that may ask a server. */
 final class UnixRights {
+    /** In a folder with this bit, such as /tmp, nobody can replace another's entry. So it may lie above a library's own folder. */
     private static final int STICKY = 1 << 9;
+
     private static final int GROUP_WRITES = 1 << 4;
     private static final int ALL_WRITE = 1 << 1;
 

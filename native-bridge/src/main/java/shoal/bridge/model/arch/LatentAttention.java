@@ -87,7 +87,11 @@ final class LatentAttention {
                 layer.delta);
     }
 
-    /** @param row the latent vector, and the rotated part of the key if there is one */
+    /**
+     * Prompts take this form too, although it is slow for them, so that a replay gives the same bits as the answer's steps.
+     *
+     * @param row the latent vector, and the rotated part of the key if there is one
+     */
     private Slot absorbed(Layer layer, Slot queries, List<Slot> row, CacheOp.@Nullable Blocks blocks) {
         int heads = layer.config.heads();
         int turned = layer.config.ropeDimensions();
