@@ -70,7 +70,8 @@ class GroupSwarmTest {
                 "no OpenCL device here; pocl-opencl-icd is one");
         String request = "{\"prompt\": \"Once upon a time\", \"max_tokens\": 8, \"temperature\": 0}";
         try (var swarm = new SmallSwarm(directory)) {
-            swarm.start(Role.NODE, "leader");
+            // On a busy machine the other node may seem the better place for the layers.
+            swarm.start(Role.NODE, "leader", "shard.id=0");
             swarm.start(Role.COORDINATOR, "coordinator", ALWAYS, NO_SPARES, NO_WARM_UP);
             swarm.awaitReady("leader");
             JsonNode alone = JsonText.parse(swarm.http("/v1/completions", request));
