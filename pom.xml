@@ -565,6 +565,8 @@
               <param>HTML</param>
               <param>XML</param>
             </outputFormats>
+            <!-- A mutant whose tests take too long counts as dead, and PIT's 4 s are too few for a simulation on a busy machine. -->
+            <timeoutConstant>20000</timeoutConstant>
             <mutationThreshold>90</mutationThreshold>
           </configuration>
           <dependencies>

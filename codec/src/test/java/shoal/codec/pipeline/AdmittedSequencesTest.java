@@ -136,6 +136,14 @@ class AdmittedSequencesTest {
     }
 
     @Test
+    void pagesThatAreSharedNeedNoRoom() {
+        pool.setCapacity(12, List.of());
+        computed(ask(9, 4, "ben"), 48);
+        crowd(2);
+        assertTrue(ask(9, 11, "ann").active);
+    }
+
+    @Test
     void aPageIsTakenFromTheUserWithManyRequestsButNotForEver() {
         pool.setCapacity(8, List.of());
         Sequence first = crowd(6).getFirst();

@@ -134,4 +134,13 @@ class SchedulerRoomTest {
         edited.set(143, 9);
         assertEquals(new Scheduler.Divergence(143, 400), scheduler.divergence("", edited));
     }
+
+    @Test
+    void anAnswerAtTheEndOfTheMemoryWaitsForMore() {
+        stages.traits = new StageTraits(List.of(), 256, false, false, false, 0, 32);
+        stages.ready(1, 2);
+        stages.feed(new Input.TakeOver(request(1, 31, 9, ""), false));
+        stages.finish();
+        assertEquals("1:0-33", stages.ready(1, 3));
+    }
 }

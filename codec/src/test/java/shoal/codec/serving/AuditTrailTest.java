@@ -122,4 +122,15 @@ class AuditTrailTest extends ScriptedNodes {
         backUntil("read 30-31");
         assertEquals(7, last(RequestEvent.Token.class).index());
     }
+
+    @Test
+    void anEmptyAnswerStillHearsOfItsCacheHit() {
+        reachFirstCheck();
+        feed(new EngineInput.Abort(1, ErrorCode.CANCELLED, "its client has gone"));
+        nextToken = END;
+        submit(11, 20, 12, RequestFeature.RECEIPT);
+        begin();
+        backUntil("check");
+        assertTrue(pass().contains("PromptRead(16"));
+    }
 }

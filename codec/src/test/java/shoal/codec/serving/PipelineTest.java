@@ -1,7 +1,9 @@
 package shoal.codec.serving;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.codec.wire.ActivationType.F16_SCALED;
 import static shoal.codec.wire.ActivationType.F32;
 
@@ -18,6 +20,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.Provenance;
 
 class PipelineTest {
     private static final Set<ActivationType> ALL = Set.of(ActivationType.values());
@@ -29,6 +32,14 @@ class PipelineTest {
         assertEquals(one.order(List.of("cpu"), _ -> F32), two.order(List.of("cpu", "cpu"), _ -> F32));
         assertNotEquals(two.order(List.of("cpu", "gpu"), _ -> F32), two.order(List.of("gpu", "cpu"), _ -> F32));
         assertNotEquals(one.order(List.of("cpu"), _ -> F16_SCALED), two.order(List.of("cpu", "cpu"), _ -> F16_SCALED));
+    }
+
+    @Test
+    void oneStageWhoseSumsDependOnTheBatchMakesAPipelineInexact() {
+        var two = new Pipeline(Epoch.FIRST, List.of(hop(0, ALL), hop(1, ALL)));
+        assertTrue(Provenance.of(two.order(List.of("cpu", "gpu"), _ -> F32)).exact());
+        assertFalse(Provenance.of(two.order(List.of("cpu", Provenance.BY_BATCH + "gpu"), _ -> F32))
+                .exact());
     }
 
     @Test
