@@ -159,10 +159,12 @@ final class Steward {
         Loadable blocked = null;
         for (Loadable model : line.stream().map(swarm.models()::get).toList()) {
             Load load = plan.get(model.file());
+            if (load == null && yieldsTo.containsKey(model.file())) {
+                continue; // Were it to make room, it would evict the model that it waits for.
+            }
             if (load == null && fits(model, plan.values())) {
                 // A small model need not wait for the last answers of a large one.
                 if (!isClearing()
-                        && !yieldsTo.containsKey(model.file())
                         && (blocked == null
                                 || isSmall(model.file(), blocked)
                                         && plan.values().stream().anyMatch(Load::leaving))) {
@@ -250,6 +252,7 @@ final class Steward {
                     .ifPresent(load -> {
                         evict(load);
                         yieldsTo.put(load.file(), model.file());
+                        yieldsTo.remove(model.file()); // No two wait for each other.
                     });
         }
     }
