@@ -20,6 +20,11 @@ final class ContextRoom {
     /** Whether the stages of the route in use made their offers beside layers that were dropped only afterwards. */
     private boolean offeredBesideOldLayers;
 
+    /** Whether an answer lacks room, and the nodes that compute have not been looked at for spares since. */
+    private boolean isOutgrown;
+
+    private boolean dropsSpares;
+
     private UpkeepInput.@Nullable Offered offered;
 
     ContextRoom(UpkeepTurn turn, Roster roster, Routes routes, LoadedLayers layers) {
@@ -43,6 +48,10 @@ final class ContextRoom {
                         || isShort(offered.context() + offered.context() / 8));
     }
 
+    void outgrown() {
+        isOutgrown = true;
+    }
+
     /** Other models have come or gone. */
     void shareChanged() {
         rejoinDue |= routes.serving != null;
@@ -55,7 +64,11 @@ final class ContextRoom {
 
     /** Returns why the stages of this route are to be set up anew now, or null. Each reason is given once. */
     @Nullable String takeReasonToRejoin(Way way) {
+        // The planner counts no spares, so it finds no fault with a node whose former layers take the room.
+        dropsSpares |= isOutgrown && layers.unloadSparesOn(way);
+        isOutgrown = false;
         if (canOfferMore(way)) {
+            dropsSpares = false;
             offeredBesideOldLayers = false;
             return "the old layers have made room for a longer context";
         }
@@ -68,10 +81,11 @@ final class ContextRoom {
 
     /** This cannot wait for a pause in the answers: requests that fitted before the move are refused until then. */
     private boolean canOfferMore(Way way) {
-        return offeredBesideOldLayers
+        boolean offeredLess = offeredBesideOldLayers
                 && offered != null
                 && offered.epoch().equals(way.epoch())
-                && offered.context() < layers.holdings().context()
+                && offered.context() < layers.holdings().context();
+        return (offeredLess || dropsSpares)
                 && roster.leaving().isEmpty()
                 && way.nodes().stream().noneMatch(layers::isUnloading);
     }

@@ -152,6 +152,17 @@ final class LoadedLayers {
         }
     }
 
+    /** Has the nodes of this route drop all but their stages, and returns whether they hold more. */
+    boolean unloadSparesOn(Way way) {
+        List<Holding> spares = way.nodes().stream()
+                .distinct()
+                .flatMap(node -> roster.holdings(node).stream())
+                .filter(Predicate.not(Holdings.stagesOf(way)::contains))
+                .toList();
+        spares.forEach(this::unload);
+        return !spares.isEmpty();
+    }
+
     private boolean isWanted(Holding holding) {
         // A node that offers no memory keeps no spares.
         return (lean || roster.memoryBytes(holding.node()) == 0) && routes.serving != null

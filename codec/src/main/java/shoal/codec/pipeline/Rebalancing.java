@@ -100,6 +100,7 @@ final class Rebalancing {
         boolean current = improving == routes.serving
                 && routes.job == null
                 && roster.leaving().isEmpty();
+        improvementDue |= !current; // An answer may be waiting for what it was to find.
         improving = null;
         lookNanos = Math.max(lookNanos, turn.nowNanos() + PAUSE_TO_SEARCH * plan.searchNanos());
         List<Holding> better = Holdings.stagesOf(plan.cut(), plan.nodes());

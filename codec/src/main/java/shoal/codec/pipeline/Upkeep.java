@@ -98,7 +98,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (!awaited().isEmpty()) {
             return awaited() + ".";
         }
-        return Objects.requireNonNullElse(setbacks.why(), "it waits for " + routes.waitingFor + ".");
+        boolean hasFoundRoom = setbacks.lacksMemory() && routes.job != null && routes.job.phase == Phase.TRYING;
+        return Objects.requireNonNullElse(
+                hasFoundRoom ? null : setbacks.why(), "it waits for " + routes.waitingFor + ".");
     }
 
     /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
@@ -195,6 +197,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             case UpkeepInput.Rest() -> rest();
             case UpkeepInput.Asked() -> rebalancing.unsettle();
             case UpkeepInput.Outgrown() -> {
+                room.outgrown();
+                rebalancing.forgetRefused(); // A move that was not worth a pause may be now.
                 rebalancing.searchSoon();
                 tend();
             }

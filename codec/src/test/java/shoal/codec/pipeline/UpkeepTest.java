@@ -510,5 +510,19 @@ StandBy([null, null])""", lose(2));
         feed(new UpkeepInput.Came(member(2, 4000)));
         planned(2, 2, 1000);
         assertFalse(upkeep.waitsForNodes());
+        loaded();
+        assertFalse(upkeep.whyNotReady().contains("memory"));
+    }
+
+    @Test
+    void aNodeThatComputesGivesUpItsSpareForAnAnswerThatLacksRoom() {
+        meet(true, 2000, 2000, 4000);
+        serve(0, 1, 1000);
+        lose(1);
+        passed();
+        assertTrue(feed(new UpkeepInput.Outgrown()).contains("unload 0-0@c"));
+        assertTrue(loaded().contains("Try(0-0@a, 1-1@c, epoch 2"));
+        assertFalse(passed().contains("Try"));
+        assertTrue(findNothingBetter().endsWith("improve"), "that search was for the first route");
     }
 }
