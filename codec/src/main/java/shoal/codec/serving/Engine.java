@@ -25,6 +25,7 @@ import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Pace;
 import shoal.codec.pipeline.Scheduler;
+import shoal.codec.prefix.PageHashes;
 import shoal.codec.serving.RequestState.Status;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ChosenToken;
@@ -470,7 +471,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         row.keepsPrefix =
                 usesDisks && sequence.promptSize() > Math.max(PrefixRestores.LEAST_GAIN, settings.prefixMinTokens());
         tell(row.id(), new RequestEvent.Queued(session));
-        if (usesDisks && prefixes.hold(sequence, nowNanos)) {
+        // A request that waits for the disks is accepted, so one that is too long goes to its refusal at once.
+        boolean mayRun = mayWaitForRoom(row) || positions(row) <= (long) stages.pages() * PageHashes.PAGE_POSITIONS;
+        if (usesDisks && mayRun && prefixes.hold(sequence, nowNanos)) {
             row.status = Status.RESTORING_PREFIX;
         } else {
             enqueue(sequence);
@@ -480,14 +483,13 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private void enqueue(Scheduler.Request sequence) {
         RequestState row = Objects.requireNonNull(bySession.get(sequence.session()));
+        boolean mayWait = mayWaitForRoom(row);
         row.status = row.status == Status.RUNNING ? Status.RUNNING : Status.QUEUED;
         row.onDisk = row.has(RequestFeature.DISK_PREFIXES) ? scheduler.cachedFor(sequence) : 0;
         row.keptNanos = nowNanos;
         sharing.expect(sequence);
         boolean transcribed = !row.has(RequestFeature.KV_REPLICAS);
-        if (row.recoveries > 0
-                || row.wasMoved
-                || sequence.promptSize() + sequence.maxTokens() <= world.longestContext()) {
+        if (mayWait) {
             scheduling.feed(new Scheduler.Input.TakeOver(sequence, transcribed));
         } else {
             scheduling.feed(
@@ -495,6 +497,18 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                             ? new Scheduler.Input.SubmitTranscribed(sequence)
                             : new Scheduler.Input.Submit(sequence));
         }
+    }
+
+    /** Whether stages with more room have had the request, or could be placed for it. */
+    private boolean mayWaitForRoom(RequestState row) {
+        return row.recoveries > 0
+                || row.wasMoved
+                || row.status == Status.RESTORING_PREFIX
+                || positions(row) <= world.longestContext();
+    }
+
+    private static long positions(RequestState row) {
+        return (long) row.request.prompt().size() + row.request.maxTokens();
     }
 
     private void accept(RequestState row) {

@@ -85,4 +85,16 @@ class PrefixRestoresTest extends ScriptedNodes {
         back();
         assertEquals("release [2]", feed(new EngineInput.DropCache()));
     }
+
+    @Test
+    void aRequestThatIsTooLongIsRefusedBeforeItIsAcceptedAndNotAfter() {
+        pages = 20;
+        place(0);
+        assertTrue(submit(1, 320, 1).startsWith("1 Queued; 1 Failed(CONTEXT"));
+        submit(2, 319, 1);
+        pages = 10;
+        place(1);
+        restored(0);
+        assertEquals(1, engine.outgrown());
+    }
 }

@@ -41,7 +41,10 @@ class ClusterSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 1000, quick = 100, failed = 6625383418563472181L)
+    @SeedSource(
+            value = 1000,
+            quick = 100,
+            failed = {6625383418563472181L, -6701894284060066360L})
     void everyPromiseHolds(long seed) {
         assertHolds(seed);
     }
@@ -58,7 +61,10 @@ class ClusterSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 30, quick = 3, failed = 1484299928686104189L)
+    @SeedSource(
+            value = 30,
+            quick = 3,
+            failed = {1484299928686104189L, -3979368979132864313L, -4258464103019787600L, 1013})
     @Tag("deep")
     void everyPromiseHoldsAtRealSize(long seed) {
         assertHolds(Cluster.runAtRealSize(seed), " --real-size");
