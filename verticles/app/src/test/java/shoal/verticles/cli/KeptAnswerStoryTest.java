@@ -39,8 +39,8 @@ final class KeptAnswerStoryTest {
             long price = expected.getLast().at("/usage/total_tokens").asLong();
             assertEquals(price, used(desk, ben), "a repeated request is the same answer");
 
-            leaveAfterFirstWords(question(desk, 2), ann);
-            leaveAfterFirstWords(HttpRequest.newBuilder(laptop.page().resolve(path(2))), ann);
+            leaveAfterFirstWords(desk, question(desk, 2), ann);
+            leaveAfterFirstWords(laptop, HttpRequest.newBuilder(laptop.page().resolve(path(2))), ann);
             desk.crash();
             laptop.command("members");
             long paid = used(laptop, ann);
@@ -54,7 +54,7 @@ final class KeptAnswerStoryTest {
             assertEquals(
                     403,
                     laptop.request("POST", path(2) + "/copy", "{}", KEY, ann).statusCode());
-            leaveAfterFirstWords(question(laptop, 4), ann);
+            leaveAfterFirstWords(laptop, question(laptop, 4), ann);
             assertEquals(
                     200,
                     laptop.request("POST", path(4) + "/stop", "{}", KEY, ann).statusCode());
@@ -113,11 +113,15 @@ final class KeptAnswerStoryTest {
                 .POST(HttpRequest.BodyPublishers.ofString(QUESTION));
     }
 
-    private static void leaveAfterFirstWords(HttpRequest.Builder request, String key) throws Exception {
+    private static void leaveAfterFirstWords(Computer machine, HttpRequest.Builder request, String key)
+            throws Exception {
         try (HttpClient http = HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
+                        .executor(task -> machine.threads().newThread(task).start())
                         .build();
-                Stream<String> lines = http.send(request.header(KEY, key).build(), HttpResponse.BodyHandlers.ofLines())
+                Stream<String> lines = http.sendAsync(
+                                request.header(KEY, key).build(), HttpResponse.BodyHandlers.ofLines())
+                        .join()
                         .body()) {
             assertTrue(lines.anyMatch(line -> line.contains("delta")));
         }

@@ -70,12 +70,12 @@ class GroupSwarmTest {
                 "no OpenCL device here; pocl-opencl-icd is one");
         String request = "{\"prompt\": \"Once upon a time\", \"max_tokens\": 8, \"temperature\": 0}";
         try (var swarm = new SmallSwarm(directory)) {
-            // On a busy machine the other node may seem the better place for the layers.
-            swarm.start(Role.NODE, "leader", "shard.id=0");
+            swarm.start(Role.NODE, "leader");
             swarm.start(Role.COORDINATOR, "coordinator", ALWAYS, NO_SPARES, NO_WARM_UP);
             swarm.awaitReady("leader");
             JsonNode alone = JsonText.parse(swarm.http("/v1/completions", request));
-            swarm.start(Role.NODE, "gpu", "compute.device=opencl:0");
+            // With room for all layers, it could get them for one late ping of the leader.
+            swarm.start(Role.NODE, "gpu", "compute.device=opencl:0", "compute.memoryBytes=6000000");
             swarm.log.awaitLine("computes layers .* together with .*");
             JsonNode together = JsonText.parse(swarm.http("/v1/completions", request));
             assertEquals("true false", alone.at("/shoal/exact") + " " + together.at("/shoal/exact"));
