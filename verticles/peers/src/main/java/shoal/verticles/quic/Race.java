@@ -7,11 +7,9 @@ import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
@@ -67,9 +65,6 @@ final class Race {
     private long leadMillis;
     private int running;
     private boolean greets;
-
-    /** The link that was dialled to each hint. */
-    private final Map<Endpoint, Link> directLinks = new HashMap<>();
 
     private record Ready(
             QuicConnection connection,
@@ -157,7 +152,6 @@ final class Race {
         }
         Runnable dial = () -> {
             Link link = newLink(peer, new Route.Direct(Ip.endpoint(address)));
-            directLinks.put(hint, link);
             handshake(hint, link.alias(), link);
             after(routing.prefersLinks() ? MEMBERS_PLAIN_AFTER_MILLIS : PLAIN_AFTER_MILLIS, () -> {
                 if (dialling.stream().noneMatch(Link::isHeard) && ready.isEmpty() && !greets) {
@@ -216,31 +210,12 @@ final class Race {
                     made.target() + " is " + (id == null ? "unidentified" : id.toShortHex()) + ", not " + wanted()
                             + "."));
         } else {
-            boolean hasOvertakenLink = routing.prefersLinks()
-                    && directLinks.get(made.target()) instanceof Link first
-                    && made.link() == null
-                    && first.isHeard()
-                    && dialling.contains(first);
-            if (hasOvertakenLink) {
-                // A busy peer gets both handshakes at once, and only the link could move to a cable later.
-                ready.add(made);
-                after(NEXT_HELLO_MILLIS, this::greetIfIdle);
-            } else {
-                if (greets) {
-                    ready.addLast(made);
-                } else {
-                    ready.addFirst(made);
-                }
-                greetIfIdle();
+            ready.add(made);
+            if (!greets) {
+                greetNext();
             }
         }
         return Future.succeededFuture();
-    }
-
-    private void greetIfIdle() {
-        if (!greets) {
-            greetNext();
-        }
     }
 
     private void greetNext() {
