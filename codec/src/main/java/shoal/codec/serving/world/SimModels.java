@@ -49,6 +49,9 @@ final class SimModels {
 
     int acquisitions;
 
+    /** When a machine last sent its report. */
+    long exchangedNanos;
+
     private final Map<SimHost, SimDisk.Stored> disks = new HashMap<>();
     private final boolean isOn;
     private long calmFromNanos;
@@ -162,7 +165,11 @@ final class SimModels {
         living().forEach(machine -> machine.confirm(() -> {}));
         await(() -> living().allMatch(SimResidency::seesTruly), "a picture stays wrong");
         await(this::disksAreInOrder, "the lists and disks do not settle");
-        cluster.simulation.runFor(Duration.ofSeconds(1)); // A report that is under way would lack the pulls.
+        // A report that is under way would lack the pulls.
+        await(
+                () -> cluster.simulation.nowNanos() - exchangedNanos
+                        >= Duration.ofSeconds(1).toNanos(),
+                "the machines do not come to rest");
         acquisitions = 0;
         any().disk.pull("wanted");
         any().disk.pull("wanted");

@@ -352,6 +352,7 @@ final class SimResidency {
     /** @param report null for a probe */
     private void exchange(SimHost with, @Nullable Report report) {
         SimStreams.End stream = host.cluster.streams.open(host, with, models.random);
+        models.exchangedNanos = host.cluster.simulation.nowNanos();
         Consumer<SimResidency> disks = disks();
         stream.send(far -> {
             SimResidency other = models.machines.get(with);

@@ -44,7 +44,7 @@ class ClusterSimTest {
     @SeedSource(
             value = 1000,
             quick = 100,
-            failed = {6625383418563472181L, -6701894284060066360L})
+            failed = {6625383418563472181L, -6701894284060066360L, -2706216937232035928L})
     void everyPromiseHolds(long seed) {
         assertHolds(seed);
     }
