@@ -155,9 +155,9 @@ final class Race {
             handshake(hint, link.alias(), link);
             after(routing.prefersLinks() ? MEMBERS_PLAIN_AFTER_MILLIS : PLAIN_AFTER_MILLIS, () -> {
                 if (dialling.stream().noneMatch(Link::isHeard) && ready.isEmpty() && !greets) {
-                    handshake(hint, address, null);
+                    fallBack(peer, hint, address);
                 } else {
-                    after(PUBLIC_AFTER_MILLIS, () -> handshake(hint, address, null));
+                    after(PUBLIC_AFTER_MILLIS, () -> fallBack(peer, hint, address));
                 }
             });
         };
@@ -168,6 +168,21 @@ final class Race {
             after(PUBLIC_AFTER_MILLIS, this::startPublicHints);
             startPublicHintsIfUnknown();
         }
+    }
+
+    /**
+     * Dials plain QUIC where a link has not answered. A member that was only starting answers whichever handshake is repeated first, and
+     * a plain connection could never move to a cable. So once the peer is known to listen, a new link gets a head start.
+     */
+    private void fallBack(Mark peer, Endpoint hint, InetSocketAddress address) {
+        run(() -> dialler.handshake(hint, address).compose(connection -> {
+            boolean triesAgain = routing.prefersLinks() && !greets && !outcome().isComplete();
+            if (triesAgain) {
+                Link link = newLink(peer, new Route.Direct(Ip.endpoint(address)));
+                handshake(hint, link.alias(), link);
+            }
+            return arrived(new Ready(connection, hint, null), triesAgain ? NEXT_HELLO_MILLIS : 0);
+        }));
     }
 
     private void startPublicHintsIfUnknown() {
@@ -192,10 +207,11 @@ final class Race {
         run(() -> dialler.handshake(target, address)
                 .recover(silent -> Future.failedFuture(
                         link != null && link.origin() == null ? silentThrough(target, link) : silent))
-                .compose(connection -> arrived(new Ready(connection, target, link))));
+                .compose(connection -> arrived(new Ready(connection, target, link), 0)));
     }
 
-    private Future<Void> arrived(Ready made) {
+    /** @param waitMillis for which a later connection may go first */
+    private Future<Void> arrived(Ready made, long waitMillis) {
         dialling.remove(made.link());
         NodeId id = Greeting.peerId(made.connection());
         if (outcome().isComplete()) {
@@ -210,10 +226,16 @@ final class Race {
                     made.target() + " is " + (id == null ? "unidentified" : id.toShortHex()) + ", not " + wanted()
                             + "."));
         } else {
-            ready.add(made);
-            if (!greets) {
-                greetNext();
+            if (greets) {
+                ready.addLast(made);
+            } else {
+                ready.addFirst(made);
             }
+            after(waitMillis, () -> {
+                if (!greets) {
+                    greetNext();
+                }
+            });
         }
         return Future.succeededFuture();
     }
