@@ -1169,8 +1169,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         tellReleased();
         if (underWay.isEmpty() && admitted.queue.size() > waiting) {
-            schedule(
-                    nowNanos); // A sequence has outgrown the pages, and no result will come to give the queue its turn.
+            // A sequence has outgrown the pages, and no result will come to give the queue its turn.
+            schedule(nowNanos);
         }
     }
 
@@ -1196,7 +1196,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    private long room() {
+    /** The positions that one sequence can have if it is alone. */
+    public long room() {
         return (long) admitted.pool.capacity() * PagePool.PAGE_POSITIONS;
     }
 

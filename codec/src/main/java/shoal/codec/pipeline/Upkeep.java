@@ -105,7 +105,6 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
     public String awaited() {
-
         return routes.job == null || routes.job.phase != Phase.LOADING || repeatsFailure()
                 ? ""
                 : layers.stageLoads().describe(routes.job.awaited);

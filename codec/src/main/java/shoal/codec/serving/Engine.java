@@ -25,7 +25,6 @@ import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Pace;
 import shoal.codec.pipeline.Scheduler;
-import shoal.codec.prefix.PageHashes;
 import shoal.codec.serving.RequestState.Status;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ChosenToken;
@@ -472,7 +471,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 usesDisks && sequence.promptSize() > Math.max(PrefixRestores.LEAST_GAIN, settings.prefixMinTokens());
         tell(row.id(), new RequestEvent.Queued(session));
         // A request that waits for the disks is accepted, so one that is too long goes to its refusal at once.
-        boolean mayRun = mayWaitForRoom(row) || positions(row) <= (long) stages.pages() * PageHashes.PAGE_POSITIONS;
+        boolean mayRun = mayWaitForRoom(row) || positions(row) <= scheduler.room();
         if (usesDisks && mayRun && prefixes.hold(sequence, nowNanos)) {
             row.status = Status.RESTORING_PREFIX;
         } else {
