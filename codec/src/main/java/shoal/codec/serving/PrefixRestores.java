@@ -143,7 +143,10 @@ final class PrefixRestores {
             keep.accept(new Scheduler.Input.Restored(
                     restore.epoch(), result.session(), restore.prompt().subList(0, usable), restore.user()));
         }
-        release(restore.request());
+        // After a move the pages are on the old stages, so the request waits for another restore.
+        if (stages.isAt(restore.epoch())) {
+            release(restore.request());
+        }
     }
 
     private void release(long session) {

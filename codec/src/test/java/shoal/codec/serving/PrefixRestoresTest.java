@@ -95,6 +95,21 @@ class PrefixRestoresTest extends ScriptedNodes {
         pages = 10;
         place(1);
         restored(0);
+        restored(0); // Once more, on the new stage.
+
         assertEquals(1, engine.outgrown());
+    }
+
+    @Test
+    void aRestoreThatAMoveOvertakesIsRepeatedOnTheNewStages() {
+        place(0);
+        submit(1, 400, 1);
+        move(0, 1);
+        restored(384);
+        assertTrue(join().contains("restore"));
+        place(2);
+        assertTrue(restored(0).contains("restore"), "the old stages were closed under it");
+        restored(384);
+        assertTrue(backUntil("Finished").contains("PromptRead(384"));
     }
 }

@@ -59,11 +59,12 @@ import tools.jackson.databind.json.JsonMapper;
 /** A recurrent model in a swarm with the shipped profiles: its prefixes outlive all processes, travel, and are read for others. */
 @Timeout(300)
 class KeptPrefixSwarmTest {
+    /** So long that it comes from the disks again if the layers move meanwhile. */
     private static final List<Integer> PROMPT =
-            new Random(1).ints(400, 3, 200).boxed().toList();
+            new Random(1).ints(1040, 3, 200).boxed().toList();
 
     /** Its last snapshot lies at the last page boundary before the end of a chat template. */
-    private static final int KEPT = 384;
+    private static final int KEPT = 1024;
 
     @TempDir
     Path directory;
@@ -189,7 +190,7 @@ class KeptPrefixSwarmTest {
         try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
-                var generator = LocalGenerator.open(file, new StageSettings(kernels, 512, CacheType.F16))) {
+                var generator = LocalGenerator.open(file, new StageSettings(kernels, 2 * KEPT, CacheType.F16))) {
             var request = GenerationRequest.of(
                     PROMPT.stream().mapToInt(Integer::intValue).toArray(), 4, Sampling.GREEDY);
             var expected = new ArrayList<LocalGenerator.Token>();
