@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -17,19 +18,25 @@ final class StageLoads {
     /** A node tells nothing while it checks or opens layers that it has. That may take as long as on a disk of this speed. */
     private static final double SLOWEST_DISK_BYTES_PER_NANO = 0.01;
 
+    /** A report names only its shard's number. So soon after a load's start, it may be of a load that the node has given up. */
+    private static final long STRAY_NANOS = Duration.ofSeconds(5).toNanos();
+
     private final Map<Long, Load> loads = new LinkedHashMap<>();
 
     private static final class Load {
         final Holdings.Holding holding;
         final int shard;
         final long bytes;
+        final long begunNanos;
+        long toldNanos;
         long opensUntilNanos;
         Command.@Nullable ShardProgress told;
 
-        Load(Holdings.Holding holding, int shard, long bytes) {
+        Load(Holdings.Holding holding, int shard, long bytes, long begunNanos) {
             this.holding = holding;
             this.shard = shard;
             this.bytes = bytes;
+            this.begunNanos = begunNanos;
         }
 
         boolean fetches() {
@@ -47,13 +54,21 @@ final class StageLoads {
     }
 
     void begun(long ticket, Holdings.Holding holding, int shard, long bytes, long nowNanos) {
-        var load = new Load(holding, shard, bytes);
+        var load = new Load(holding, shard, bytes, nowNanos);
         load.opens(nowNanos);
         loads.put(ticket, load);
     }
 
     void ended(long ticket) {
         loads.remove(ticket);
+    }
+
+    /** A fetch goes on reporting, so early reports that nothing has followed were another load's. */
+    void forgetStrayReports(long nowNanos) {
+        loads.values().stream()
+                .filter(load ->
+                        load.toldNanos < load.begunNanos + STRAY_NANOS && nowNanos >= load.toldNanos + STRAY_NANOS)
+                .forEach(load -> load.told = null);
     }
 
     /** Returns whether one of the awaited loads has advanced. */
@@ -63,6 +78,7 @@ final class StageLoads {
             if (load.holding.node().equals(node) && load.shard == progress.shardId()) {
                 advanced |= load.told == null || load.told.verifiedBytes() != progress.verifiedBytes();
                 load.told = progress;
+                load.toldNanos = nowNanos;
                 load.opens(nowNanos);
             }
         }

@@ -346,6 +346,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             routes.job.deadlineNanos = NEVER;
             if (routes.job.phase == Phase.LOADING) {
                 routes.job.deadlineNanos = turn.after(RouteLoading.LOOK_AT_LOADS);
+                layers.stageLoads().forgetStrayReports(turn.nowNanos());
                 // After a failure, a node that has not told of any byte is likely to fail again.
                 if (!setbacks.wasUnableNode()
                         && layers.stageLoads().mayBeOpening(routes.job.awaited, turn.nowNanos())) {

@@ -103,4 +103,12 @@ class SlowFailoverTest {
             feed(new UpkeepInput.Tick());
         }
     }
+
+    @Test
+    void aLateReportOfALoadThatWasGivenUpIsNotTakenForAFetchThatStandsStill() {
+        secondPasses(1000, 599);
+        now += Duration.ofSeconds(10).toNanos();
+        feed(new UpkeepInput.Tick());
+        assertEquals("node " + second.toShortHex() + " opens layers 0-1.", upkeep.whyNotReady());
+    }
 }

@@ -257,8 +257,11 @@ final class SimAnswer {
             if (!images.isEmpty()) {
                 cluster.reach(Scenario.Trait.IMAGES);
             }
+            // An answer ends where it has filled the context that the remaining machines hold.
+            boolean isFull = whole.reason() == Frame.StopReason.LENGTH && cluster.sizes.isReal() && isTooLong();
             Violation.unless(
-                    !claimsTheUsualBits(whole.provenance()) || received.equals(expected), name + " ends too early");
+                    !claimsTheUsualBits(whole.provenance()) || received.equals(expected) || isFull,
+                    name + " ends too early");
         } else if (last instanceof RequestEvent.Failed failed) {
             // What was signed, audited or journalled cannot go on in other bits.
             boolean isChecked = cluster.scenario.audits() || features.contains(RequestFeature.RECEIPT);

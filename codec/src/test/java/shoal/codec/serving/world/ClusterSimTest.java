@@ -64,7 +64,7 @@ class ClusterSimTest {
     @SeedSource(
             value = 30,
             quick = 3,
-            failed = {1484299928686104189L, -3979368979132864313L, -4258464103019787600L, 1013})
+            failed = {1484299928686104189L, -3979368979132864313L, -4258464103019787600L, 1013, 910076, 910702, 911586})
     @Tag("deep")
     void everyPromiseHoldsAtRealSize(long seed) {
         assertHolds(Cluster.runAtRealSize(seed), " --real-size");
