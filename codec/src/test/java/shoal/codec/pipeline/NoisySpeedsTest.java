@@ -29,6 +29,7 @@ final class NoisySpeedsTest {
     private static final int COMPUTING_SECONDS = 2;
     private static final int IDLE_SECONDS = 10;
     private static final int LOOK_SECONDS = 10;
+    private static final double LIGHT_LOAD = 0.25;
 
     /** Like machines; which of them compute what is looked at every ten seconds, as a coordinator does. */
     private static final class World {
@@ -36,6 +37,7 @@ final class NoisySpeedsTest {
         private final double noise;
         private final int parts;
         private final double[] slowness;
+        private final int[] busySamples;
         private final SpeedWindow[] windows;
         private Placement now;
         private int moves;
@@ -45,6 +47,7 @@ final class NoisySpeedsTest {
             this.noise = noise;
             this.parts = parts;
             slowness = new double[nodes];
+            busySamples = new int[nodes];
             windows = new SpeedWindow[nodes];
             for (int node = 0; node < nodes; node++) {
                 slowness[node] = 1;
@@ -92,11 +95,18 @@ final class NoisySpeedsTest {
                     .anyMatch(nodes -> nodes.getFirst().equals(id(node)));
         }
 
+        /** From 0 to 1. It eases at least once in a window, since a machine that is busy throughout is slow, and rightly left. */
+        private double nextLoad(int node) {
+            double load = random.nextDouble() * (busySamples[node] == SpeedWindow.SLICES - 1 ? LIGHT_LOAD : 1);
+            busySamples[node] = load < LIGHT_LOAD ? 0 : busySamples[node] + 1;
+            return load;
+        }
+
         void run(int fromSecond, int toSecond, Runnable looked) {
             for (int second = fromSecond; second < toSecond; second++) {
                 for (int node = 0; node < windows.length; node++) {
                     if (second % (computes(node) ? COMPUTING_SECONDS : IDLE_SECONDS) == 0) {
-                        double held = slowness[node] * (1 + random.nextDouble() * (noise - 1));
+                        double held = slowness[node] * (1 + nextLoad(node) * (noise - 1));
                         windows[node].add(BYTES_PER_SECOND / held, second * 1_000_000_000L);
                     }
                 }
@@ -133,7 +143,7 @@ final class NoisySpeedsTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 100, quick = 20)
+    @SeedSource(value = 100, quick = 20, failed = 2773825668053087165L)
     void whatIsSlowForLongIsMovedAwayFromOnce(long seed) {
         RandomGenerator random = Simulation.of(seed).random("noise", 0);
         int parts = random.nextInt(2, 5);
