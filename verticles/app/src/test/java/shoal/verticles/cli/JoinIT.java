@@ -113,7 +113,10 @@ final class JoinIT {
                 orders.give(new Order.Status());
                 Streams.UnderWay answers = atKitchen.begin(2);
                 answers.awaitAll();
+                // The answers take less than a second, and must not end before the removal.
+                attic.machine().signal("STOP");
                 orders.give(new Order.Remove("attic"));
+                attic.machine().signal("CONT");
                 assertEquals(expected, answers.texts());
                 JsonNode run = answers.told().getFirst().last().path("shoal");
                 assertTrue(
