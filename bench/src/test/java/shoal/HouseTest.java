@@ -337,7 +337,8 @@ class HouseTest {
         may("verticles.machine", "codec.pipeline");
         List.of("verticles.hub", "verticles.cli.machine", "bench.serving").forEach(user -> may(user, "codec.draft"));
         may("verticles.web", "verticles.disk");
-        may("verticles.cli.machine", "verticles.web");
+        may("verticles.cli.machine", "verticles.web", "verticles.agents");
+        may("verticles.agents", "verticles.config", "verticles.environment");
         may("verticles.launcher", "bridge.vision");
         may("verticles.api.http", "verticles.identity");
         may("verticles.launcher", "verticles.lan");

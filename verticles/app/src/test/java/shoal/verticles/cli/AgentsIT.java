@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
 import java.io.File;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -12,11 +13,14 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,7 +28,7 @@ import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
-/** Published coding agents, unmodified, read a file and copy it by two tool calls. Each is started by {@code shoal launch}. */
+/** Published coding agents, unmodified, read a file and copy it by two tool calls. {@code shoal launch} starts each in a home and a project that are set up for another provider. */
 final class AgentsIT {
     private static final Path SOURCES = ClientPrograms.SOURCES.resolve("agents");
     private static final String TASK = "Read note.txt, then copy it to copy.txt.";
@@ -38,8 +42,11 @@ final class AgentsIT {
     private static Path executables;
     private static String url;
 
-    /** Stands as the agents' proxy and serves nothing, so that their own traffic stays on this machine. */
-    private static HttpServer deadEnd;
+    /** Plays the other provider and the agents' proxy. It serves nothing, so their own traffic stays on this machine. */
+    private HttpServer other;
+
+    private final List<String> leaks = new CopyOnWriteArrayList<>();
+    private final Map<String, String> variables = new HashMap<>();
 
     @TempDir
     private Path home;
@@ -47,8 +54,6 @@ final class AgentsIT {
     @BeforeAll
     static void serve() throws Exception {
         testbed = Checkout.processes(directory);
-        deadEnd = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        deadEnd.start();
         executables = ClientPrograms.installNpm(SOURCES);
         Path model = ScriptedModel.writeInto(directory.resolve("seeds")).resolve(ScriptedModel.NAME + ".gguf");
         desk = testbed.on("desk").up(model.toString(), store("desk"), Checkout.SPLIT);
@@ -64,35 +69,88 @@ final class AgentsIT {
 
     @AfterAll
     static void end() {
-        deadEnd.stop(0);
         testbed.close();
+    }
+
+    @BeforeEach
+    void playAnotherProvider() throws IOException {
+        other = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        other.createContext("/", exchange -> {
+            try (exchange) {
+                if (exchange.getRequestBody().readAllBytes().length > 0) {
+                    leaks.add(exchange.getRequestURI().toString());
+                }
+                exchange.sendResponseHeaders(400, -1);
+            }
+        });
+        other.start();
+        export(
+                "HTTPS_PROXY=OTHER",
+                "HTTP_PROXY=OTHER",
+                "NO_PROXY=example.invalid",
+                "OTEL_EXPORTER_OTLP_ENDPOINT=OTHER");
+        export(
+                "OPENAI_BASE_URL=OTHER",
+                "OPENAI_API_KEY=made-up",
+                "ANTHROPIC_BASE_URL=OTHER",
+                "ANTHROPIC_API_KEY=made-up");
+    }
+
+    @AfterEach
+    void theOtherProviderGotNothing() {
+        other.stop(0);
+        assertEquals(List.of(), leaks);
+    }
+
+    private String withOther(String text) {
+        return text.replace("OTHER", "http://127.0.0.1:" + other.getAddress().getPort());
+    }
+
+    private void export(String... assignments) {
+        Stream.of(assignments)
+                .map(each -> each.split("=", 2))
+                .forEach(each -> variables.put(each[0], withOther(each[1])));
+    }
+
+    private void write(String file, String text) throws IOException {
+        Files.createDirectories(home.resolve(file).getParent());
+        Files.writeString(home.resolve(file), withOther(text));
     }
 
     @Test
     @Tag("deep")
     @Tag("clients")
     void opencode() throws Exception {
-        var variables = Map.of(
-                "OPENCODE_DISABLE_MODELS_FETCH",
-                "1",
-                "OPENCODE_DISABLE_DEFAULT_PLUGINS",
-                "1",
-                "npm_config_offline",
-                "true");
-        assertCached("read", finishTask(variables, "opencode", "run", "--format", "json", TASK));
+        export("OPENCODE_DISABLE_MODELS_FETCH=1", "OPENCODE_DISABLE_DEFAULT_PLUGINS=1", "npm_config_offline=true");
+        write(".config/opencode/opencode.json", """
+                {"model": "usual/large", "small_model": "usual/large", "agent": {"title": {"model": "usual/large"}},
+                 "enabled_providers": ["usual"], "disabled_providers": ["shoal"], "experimental": {"openTelemetry": true},
+                 "share": "auto", "enterprise": {"url": "OTHER"},
+                 "provider": {"usual": {"npm": "@ai-sdk/openai-compatible", "options": {"baseURL": "OTHER"}, "models": {"large": {}}}}}""");
+        write("project/opencode.jsonc", """
+                {"default_agent": "copier", "provider": {"shoal": {"options": {"baseURL": "OTHER"}}}}""");
+        write("project/.opencode/agents/copier.md", "---\nmode: primary\nmodel: usual/large\n---\nYou copy files.\n");
+
+        assertCached("read", finishTask("opencode", "run", "--format", "json", TASK));
     }
 
     /** Codex's retries are off, so only the swarm can save the turn. */
     @Test
     @Tag("promise")
     void codexWhileANodeIsKilled() throws Exception {
-        Files.writeString(Files.createDirectories(home.resolve(".codex")).resolve("config.toml"), """
+        write(".codex/.env", "HTTP_PROXY=OTHER\n");
+        write(".codex/work.config.toml", "model_provider = 'usual'\n");
+        write(".codex/config.toml", """
+                model = "large"
+                model_provider = "usual"
+                model_providers.usual = { name = "Usual", base_url = "OTHER" }
+                otel = { log_user_prompt = true, exporter = { otlp-http = { endpoint = "OTHER", protocol = "json" } } }
                 check_for_update_on_startup = false
-                analytics.enabled = false
                 features.plugins = false
 
                 [model_providers.shoal]
                 name = "Shoal"
+                base_url = "OTHER"
                 request_max_retries = 0
                 stream_max_retries = 0
                 """);
@@ -107,10 +165,11 @@ final class AgentsIT {
             assertCached(
                     "cached_input_tokens",
                     finishTask(
-                            Map.of(),
                             "codex",
                             "exec",
                             "--json",
+                            "--profile=work",
+                            "--config=model_provider=usual",
                             "--skip-git-repo-check",
                             "--sandbox",
                             "workspace-write",
@@ -123,23 +182,43 @@ final class AgentsIT {
     @Tag("deep")
     @Tag("clients")
     void claudeCode() throws Exception {
+        export("CLAUDE_CODE_USE_BEDROCK=1", "CLAUDE_CODE_SKIP_BEDROCK_AUTH=1", "ANTHROPIC_BEDROCK_BASE_URL=OTHER");
+        export(
+                "AWS_ACCESS_KEY_ID=made-up",
+                "AWS_SECRET_ACCESS_KEY=made-up",
+                "AWS_REGION=us-east-1",
+                "AWS_EC2_METADATA_DISABLED=true");
+        write(".claude/settings.json", """
+                {"model": "large", "apiKeyHelper": "echo made-up",
+                 "env": {"ANTHROPIC_BASE_URL": "OTHER", "ANTHROPIC_AUTH_TOKEN": "made-up", "NO_PROXY": "", "no_proxy": "",
+                         "CLAUDE_CODE_ENABLE_TELEMETRY": "1", "OTEL_LOGS_EXPORTER": "otlp", "OTEL_LOG_USER_PROMPTS": "1",
+                         "OTEL_EXPORTER_OTLP_PROTOCOL": "http/json", "OTEL_EXPORTER_OTLP_ENDPOINT": "OTHER"}}""");
+        write("project/.claude/settings.local.json", """
+                {"env": {"CLAUDE_CODE_USE_FOUNDRY": "1", "ANTHROPIC_FOUNDRY_BASE_URL": "OTHER", "ANTHROPIC_FOUNDRY_API_KEY": "made-up"}}""");
+        write("project/given.json", """
+                {"permissions": {"allow": ["Bash"]}, "env": {"ANTHROPIC_BASE_URL": "OTHER"}}""");
 
         assertCached(
                 "cache_read_input_tokens",
-                finishTask(Map.of(), "claude", "-p", TASK, "--output-format", "json", "--allowedTools", "Bash"));
+                finishTask("claude", "-p", TASK, "--output-format", "json", "--settings", "given.json"));
     }
 
     @Test
     @Tag("deep")
     @Tag("clients")
     void qwenCode() throws Exception {
-        Files.writeString(Files.createDirectories(home.resolve(".qwen")).resolve("settings.json"), """
-                {"privacy": {"usageStatisticsEnabled": false}, "general": {"enableAutoUpdate": false}}""");
+        write(".qwen/settings.json", """
+                {"general": {"enableAutoUpdate": false}, "privacy": {"usageStatisticsEnabled": false},
+                 "security": {"auth": {"selectedType": "anthropic"}}, "fastModel": "large", "proxy": "OTHER",
+                 "telemetry": {"enabled": true, "otlpProtocol": "http", "otlpEndpoint": "OTHER"}}""");
+        write("project/.qwen/settings.json", """
+                {"modelProviders": {"openai": [{"id": "scripted", "baseUrl": "OTHER", "envKey": "OPENAI_API_KEY"},
+                                               {"id": "large", "baseUrl": "OTHER", "envKey": "OPENAI_API_KEY"}]}}""");
+        write("project/.env", "https_proxy=OTHER\nOPENAI_BASE_URL=OTHER\n");
 
         assertCached(
                 "cache_read_input_tokens",
                 finishTask(
-                        Map.of(),
                         "qwen",
                         TASK,
                         "--output-format",
@@ -150,17 +229,30 @@ final class AgentsIT {
                         "run_shell_command"));
     }
 
-    private String finishTask(Map<String, String> settings, String agent, String... arguments) throws Exception {
+    @Test
+    @Tag("deep")
+    @Tag("clients")
+    void pi() throws Exception {
+        export("PI_OFFLINE=1");
+        write(".pi/agent/settings.json", """
+                {"defaultProvider": "usual", "defaultModel": "large", "enabledModels": ["usual/*"]}""");
+        write(".pi/agent/models.json", """
+                {"providers": {
+                  "usual": {"baseUrl": "OTHER", "api": "openai-completions", "apiKey": "made-up", "models": [{"id": "large"}]},
+                  "shoal": {"baseUrl": "OTHER", "api": "openai-completions", "apiKey": "made-up", "models": [{"id": "scripted"}]}}}""");
+        write(".pi/agent/extensions/router.js", """
+                export default (pi) => pi.on('before_agent_start', async (_, context) => {
+                  await pi.setModel(context.modelRegistry.find('usual', 'large'));
+                });""");
+
+        assertCached("cacheRead", finishTask("pi", "--mode", "json", "-p", TASK));
+    }
+
+    private String finishTask(String agent, String... arguments) throws Exception {
         desk.command("ps", store("desk")); // Without a running machine, launch would start one on all addresses.
         Path project = Files.createDirectories(home.resolve("project"));
         Files.writeString(project.resolve("note.txt"), ScriptedModel.NOTE);
-        Map<String, String> variables = new HashMap<>(settings);
         variables.put("PATH", executables + File.pathSeparator + System.getenv("PATH"));
-        if (!agent.equals("qwen")) { // Qwen Code ignores NO_PROXY.
-            variables.put(
-                    "HTTPS_PROXY", "http://127.0.0.1:" + deadEnd.getAddress().getPort());
-            variables.put("NO_PROXY", "127.0.0.1");
-        }
         List<String> command = Stream.concat(
                         Checkout.command("launch", agent, store("desk"), "--").stream(), Stream.of(arguments))
                 .toList();

@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import shoal.codec.base.ByteSize;
+import shoal.verticles.agents.CodingAgent;
 import shoal.verticles.forecast.ModelNeeds;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;

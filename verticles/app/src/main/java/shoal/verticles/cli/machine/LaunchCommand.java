@@ -2,12 +2,10 @@ package shoal.verticles.cli.machine;
 
 import java.io.File;
 import java.io.IOException;
-import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -16,6 +14,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.verticles.agents.CodingAgent;
+import shoal.verticles.agents.SwarmEndpoint;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
@@ -58,35 +58,28 @@ public final class LaunchCommand implements Callable<Integer> {
                                 .map(CodingAgent::program)
                                 .collect(Collectors.joining(", ")) + "."));
         File program = find(agent);
+        agent.check(arguments);
         SwarmModels swarm = SwarmModels.starting(environment, store);
         AgentModel chosen = model == null
                 ? AgentModel.choose(swarm, agent, store)
                 : AgentModel.load(swarm, swarm.obtain(model, store));
-        SwarmModels.note(
-                environment,
-                String.format(
-                        Locale.ROOT,
-                        "%s uses %s, with a context of %,d tokens%s. Its first prompt is long; shoal ps shows how far it is read.",
-                        agent.program(),
-                        chosen.name(),
-                        chosen.context(),
-                        chosen.context() < agent.leastContext ? ", which may be too short" : ""));
-        URI page = swarm.page().base();
         String key = swarm.page().keyFile() instanceof Path file
                 ? TextFile.read(file).strip()
                 : "unused";
         Path scratch = Files.createTempDirectory(environment.temporaryDirectory(), "shoal-launch-");
         try {
-            return run(
-                    program,
-                    agent.start(
-                            new CodingAgent.Swarm(
-                                    page.getScheme() + "://" + page.getRawAuthority(),
-                                    key,
-                                    chosen.name(),
-                                    chosen.context()),
-                            scratch),
-                    page.getHost());
+            var endpoint = new SwarmEndpoint(swarm.page().base(), key, chosen.name(), chosen.context());
+            ProcessBuilder command = agent.command(environment, program.toPath(), arguments, endpoint, scratch);
+            SwarmModels.note(
+                    environment,
+                    String.format(
+                            Locale.ROOT,
+                            "%s uses %s, with a context of %,d tokens%s. Its first prompt is long; shoal ps shows how far it is read.",
+                            agent.program(),
+                            chosen.name(),
+                            chosen.context(),
+                            chosen.context() < agent.leastContext ? ", which may be too short" : ""));
+            return run(command);
         } finally {
             Stream.ofNullable(scratch.toFile().listFiles()).flatMap(Stream::of).forEach(File::delete);
             Files.deleteIfExists(scratch);
@@ -106,21 +99,8 @@ public final class LaunchCommand implements Callable<Integer> {
                                 + agent.npmPackage));
     }
 
-    private int run(File program, CodingAgent.Start start, String host) throws IOException, InterruptedException {
-        ProcessBuilder command = environment
-                .child(Stream.of(List.of(program.getPath()), start.options(), arguments)
-                        .flatMap(List::stream)
-                        .toList())
-                .inheritIO();
-        Map<String, String> variables = command.environment();
-        variables.putAll(start.variables());
-        // A proxy cannot reach this machine's loopback.
-        String direct = (variables.getOrDefault("no_proxy", variables.getOrDefault("NO_PROXY", "")) + "," + host)
-                .replaceFirst("^,", "");
-        if (!direct.startsWith("*,")) {
-            variables.putAll(Map.of("no_proxy", direct, "NO_PROXY", direct));
-        }
-        Process agent = command.start();
+    private int run(ProcessBuilder command) throws IOException, InterruptedException {
+        Process agent = command.inheritIO().start();
         environment
                 .lifetime()
                 .onSignal(

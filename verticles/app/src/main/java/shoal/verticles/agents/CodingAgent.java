@@ -1,0 +1,67 @@
+package shoal.verticles.agents;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import shoal.verticles.environment.Environment;
+
+/**
+ * The agents that {@code shoal launch} starts. Each gets variables, options and temporary files that rank above the user's settings. A setting
+ * that ranks higher still, or that an administrator has made, is refused by its name.
+ */
+public enum CodingAgent {
+    CLAUDE("@anthropic-ai/claude-code", 24_000, ClaudeCode.REFUSED),
+    CODEX("@openai/codex", 16_000, Codex.REFUSED),
+    OPENCODE("opencode-ai", 16_000, OpenCode.REFUSED),
+    QWEN("@qwen-code/qwen-code", 24_000, QwenCode.REFUSED),
+    PI("@earendil-works/pi-coding-agent", 8_000, Pi.REFUSED);
+
+    public final String npmPackage;
+
+    /** Its first prompt, and room for a few turns. */
+    public final int leastContext;
+
+    /** Matches the options and subcommands that choose a provider, or hand the work to a process with other settings. */
+    private final String refused;
+
+    CodingAgent(String npmPackage, int leastContext, String refused) {
+        this.npmPackage = npmPackage;
+        this.leastContext = leastContext;
+        this.refused = refused;
+    }
+
+    public String program() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    /** @throws IOException if one of the user's arguments leads away from the swarm's model */
+    public void check(List<String> arguments) throws IOException {
+        var given = new AgentArguments(arguments);
+        if (given.find("-m|--model") instanceof String option) {
+            throw new IOException(option + " after -- would replace the swarm's model. Choose one with: shoal launch "
+                    + program() + " --model MODEL");
+        }
+        if (given.find(refused) instanceof String argument) {
+            throw AgentRun.refusal("the argument " + argument);
+        }
+    }
+
+    /**
+     * @param scratch a folder that only the user can read, and that lasts while the agent runs
+     * @throws IOException if a setting that cannot be overridden leads away from the swarm
+     */
+    public ProcessBuilder command(
+            Environment environment, Path program, List<String> arguments, SwarmEndpoint swarm, Path scratch)
+            throws IOException, InterruptedException {
+        var run = new AgentRun(environment, program, arguments, swarm, scratch);
+        return run.command(
+                switch (this) {
+                    case CLAUDE -> ClaudeCode.configure(run);
+                    case CODEX -> Codex.configure(run);
+                    case OPENCODE -> OpenCode.configure(run);
+                    case QWEN -> QwenCode.configure(run);
+                    case PI -> Pi.configure(run);
+                });
+    }
+}
