@@ -28,7 +28,7 @@ final class Acceptance {
         Rival rival = other == null ? Rival.NONE : other.token() == proposal.token() ? Rival.AGREES : Rival.DIFFERS;
         double own = prior(draft, proposal);
         double theirs = other == null ? 0 : prior(draft, other);
-        return kinds.computeIfAbsent(
+        return draft.own(kinds.computeIfAbsent(
                 new Kind(
                         proposal.source(),
                         (int) (proposal.confidence() * GRADES),
@@ -37,7 +37,7 @@ final class Acceptance {
                         draft.manner),
                 _ -> new Chance(
                         rival == Rival.AGREES ? 1 - (1 - own) * (1 - theirs) : own * (1 - theirs) / (1 - own * theirs),
-                        MEMORY));
+                        MEMORY)));
     }
 
     private static double prior(Draft draft, Proposal proposal) {
@@ -47,6 +47,7 @@ final class Acceptance {
 
     /** What is known before a source is asked. @param depth of the token among those that it gives at once */
     Chance overall(Draft draft, Source source, int depth) {
-        return overall.computeIfAbsent(new Overall(source, depth, draft.manner), _ -> new Chance(0.65, MEMORY));
+        return draft.own(
+                overall.computeIfAbsent(new Overall(source, depth, draft.manner), _ -> new Chance(0.65, MEMORY)));
     }
 }

@@ -2,7 +2,9 @@ package shoal.codec.draft;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +48,7 @@ public final class Draft {
 
     private final Set<Integer> endTokens;
     private final List<Place> places = new ArrayList<>();
+    private final Map<Chance, Chance> ownRates = new HashMap<>();
     private int[] text;
     private int sure;
     private int version;
@@ -135,6 +138,11 @@ public final class Draft {
     void stepped(double tokens, double time) {
         recentTokens = FORGET * recentTokens + tokens;
         recentTime = FORGET * recentTime + time;
+    }
+
+    /** This text's fork of an acceptance rate, so that a neighbour whose drafts all hit does not make it send wrong ones. */
+    Chance own(Chance common) {
+        return ownRates.computeIfAbsent(common, Chance::fork);
     }
 
     boolean isCopying() {

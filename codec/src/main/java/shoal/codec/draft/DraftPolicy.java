@@ -5,6 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.draft.Draft.Bet;
 import shoal.codec.draft.Proposal.Source;
+import shoal.codec.internal.Internal;
 
 /**
  * Chooses the source of each draft token, and how many are verified, for the most expected tokens a second (ADR 58). One policy serves
@@ -191,10 +192,21 @@ public final class DraftPolicy {
 
     /** How many tokens of the draft the step verifies. Call it once for each step. */
     public int length(Draft draft, Step step) {
+        return length(draft, step, step.beside());
+    }
+
+    /**
+     * The same, where some of the tokens beside it are drafts. These do not lower a token's worth, or the last answer would never draft.
+     *
+     * @param others the other answers in the step
+     * @hidden
+     */
+    @Internal
+    public int length(Draft draft, Step step, int others) {
         if (measuresPlain()) {
             return 0;
         }
-        int best = best(draft, step);
+        int best = best(draft, step, tokenWorthMicros(draft, new Step(step.most(), others, step.linkMicros(), 0)));
         draft.stepped(
                 tokens(draft, step, best) / (step.beside() + 1),
                 (draft.spentMicros + micros(step, best)) / micros(step, 0));
@@ -226,8 +238,7 @@ public final class DraftPolicy {
         return steps < 2 || sincePlain >= Math.clamp(steps / 2, 4, 2 * PROBE_STEPS);
     }
 
-    private int best(Draft draft, Step step) {
-        double worth = tokenWorthMicros(draft, step);
+    private int best(Draft draft, Step step, double worth) {
         int best = 0;
         double bestMicros = Double.NEGATIVE_INFINITY;
         for (int length = 0; length <= Math.min(draft.size(), step.most()); length++) {

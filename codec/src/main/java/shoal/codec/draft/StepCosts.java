@@ -1,6 +1,7 @@
 package shoal.codec.draft;
 
 import java.util.stream.IntStream;
+import shoal.codec.internal.Internal;
 
 /**
  * The measured time of a decode step by its size. Times drift with the context and the machine's load, far more than their ratios do.
@@ -81,7 +82,13 @@ public final class StepCosts {
         return micros(tokens, 0);
     }
 
-    double micros(int tokens, int blockDepth) {
+    /**
+     * The same, if the draft block also drafts so many tokens.
+     *
+     * @hidden
+     */
+    @Internal
+    public double micros(int tokens, int blockDepth) {
         double log = terms[LEVEL];
         for (int i = BLOCK; i < TERMS; i++) {
             log += Math.max(LEAST_TERM, terms[i]) * weight(i, tokens, blockDepth);

@@ -143,7 +143,7 @@ final class Batching {
     private int decoding() {
         int count = 0;
         for (Sequence sequence : admitted.active()) {
-            if (sequence.isRefilled() && sequence.decodes() && sequence.asideUntilNanos == 0 && !sequence.yields) {
+            if (sequence.awaitsToken()) {
                 count++;
             }
         }

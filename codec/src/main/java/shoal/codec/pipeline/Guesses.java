@@ -31,6 +31,10 @@ final class Guesses {
     boolean holdsStep;
     /** Whether real tokens or a late answer have come since the draft was last extended. */
     boolean hasNews;
+    /** The sequence's account with {@link DraftShares}. */
+    double leadMicros;
+    /** How long steps have waited for the draft model or the draft block since the last charge. */
+    double draftingMicros;
 
     Guesses(Draft draft) {
         this.draft = draft;

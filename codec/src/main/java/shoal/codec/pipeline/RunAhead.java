@@ -90,7 +90,7 @@ final class RunAhead {
 
     /** How long a corrected token is expected to wait behind a slice that goes out now. */
     private double delayMicros(Sequence sequence, int length, long nowNanos) {
-        double blocked = costs.micros(length) - costs.micros(1) + slowestMicros(1);
+        double blocked = blockedMicros(length);
         double delay = 0;
         double reached = 1;
         for (Guesses.Flight flight : sequence.ahead.flights) {
@@ -100,6 +100,11 @@ final class RunAhead {
             reached = passed;
         }
         return delay;
+    }
+
+    /** How long a step that follows right behind a slice waits for it. */
+    double blockedMicros(int length) {
+        return costs.micros(length) - costs.micros(1) + slowestMicros(1);
     }
 
     private double slowestMicros(int tokens) {

@@ -235,6 +235,11 @@ final class Sequence {
         return computed == size - 1 || catchesUp;
     }
 
+    /** Whether the sequence takes part in the decode steps now. */
+    boolean awaitsToken() {
+        return isRefilled() && decodes() && asideUntilNanos == 0 && !yields;
+    }
+
     /** Goes back to the last snapshot that all stages have, because some of them may have computed further than others. */
     void rewind() {
         computed = snapshots.resumePoint(computed);

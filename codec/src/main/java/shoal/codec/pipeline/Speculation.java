@@ -28,6 +28,7 @@ final class Speculation {
     private final AdmittedSequences admitted;
     private final CostModel cost;
     private final DraftPolicy policy = new DraftPolicy();
+    private final DraftShares shares = new DraftShares(policy.costs());
     private final RunAhead runAhead;
     private final LinkCost links = new LinkCost();
     /** The last micro-batch that went into an empty pipeline. It has waited for nothing but the links. */
@@ -124,6 +125,12 @@ final class Speculation {
     void extend(int share, boolean pagesExperts, List<Scheduler.Effect> to) {
         this.pagesExperts = pagesExperts;
         isCrowded = admitted.active().stream().anyMatch(sequence -> !sequence.isRefilled() || !sequence.decodes());
+        shares.settle(
+                admitted.active().stream()
+                        .filter(Sequence::awaitsToken)
+                        .map(sequence -> sequence.ahead)
+                        .toList(),
+                nowNanos);
         for (Sequence sequence : admitted.active()) {
             sequence.ahead.holdsStep = false;
             if (drafts(sequence)
@@ -136,8 +143,9 @@ final class Speculation {
 
     private void extend(Sequence sequence, int beside, List<Scheduler.Effect> to) {
         Guesses ahead = sequence.ahead;
+        int sent = Math.max(0, sequence.dispatched - sequence.size());
         if (ahead.hasNews && (ahead.asked == null || ahead.asked.version() != ahead.draft.version())) {
-            ahead.draft.reconsider(Math.max(0, sequence.dispatched - sequence.size()));
+            ahead.draft.reconsider(sent);
         }
         ahead.hasNews = false;
 
@@ -145,10 +153,11 @@ final class Speculation {
         double plainMicros = policy.costs().micros(1) + cost.betweenMicros();
         boolean mayAsk =
                 admitted.active().size() <= MOST_SEQUENCES && (ahead.asked == null || nowNanos < ahead.lateNanos);
+        int most = Math.min(sequence.mostGuesses(), idle > 0 ? Slice.MAX_UNVERIFIED : longestDraft());
         DraftPolicy.Question question = policy.extend(
                 ahead.draft,
                 new DraftPolicy.Step(
-                        Math.min(sequence.mostGuesses(), idle > 0 ? Slice.MAX_UNVERIFIED : longestDraft()),
+                        Math.min(most, sent + shares.allowed(ahead, beside + 1, most)),
                         beside,
                         cost.betweenMicros(),
                         idle),
@@ -181,6 +190,7 @@ final class Speculation {
         Guesses ahead = sequence.ahead;
         if (ahead.asked instanceof DraftPolicy.Question question && question.version() == answer.line()) {
             ahead.asked = null;
+            ahead.draftingMicros += ahead.holdsStep ? (nowNanos - ahead.askedNanos) / 1e3 : 0;
             ahead.hasNews = question.version() != ahead.draft.version();
             policy.answered(ahead.draft, question, answer.proposals(), (nowNanos - ahead.askedNanos) / 1e3, lookup);
         }
@@ -211,14 +221,23 @@ final class Speculation {
             return plain;
         }
         int most = Math.clamp(Math.min(sequence.mostGuesses(), StepCosts.MOST_TOKENS / share - 1), 0, longestDraft());
-        int end = sequence.size()
-                + policy.length(ahead.draft, new DraftPolicy.Step(most, beside, cost.betweenMicros(), 0));
+        int length = policy.length(
+                ahead.draft,
+                new DraftPolicy.Step(shares.allowed(ahead, share, most), beside, cost.betweenMicros(), 0),
+                share - 1);
+        StepCosts costs = policy.costs();
+        shares.charge(ahead, 0, length, costs.micros(share + length) - costs.micros(share));
         int depth = traits.draftBlock() && !ahead.runsAhead
                 ? policy.blockDepth(
                         ahead.draft,
                         new DraftPolicy.Step(
-                                Math.min(most, SnapshotPlan.MOST_DRAFTED), beside, cost.betweenMicros(), 0))
+                                shares.allowed(ahead, share, Math.min(most, SnapshotPlan.MOST_DRAFTED)),
+                                beside,
+                                cost.betweenMicros(),
+                                0))
                 : 0;
+        ahead.draftingMicros += costs.micros(share + length, depth) - costs.micros(share + length);
+        int end = sequence.size() + length;
         return plain.withDraft(
                 admitted.pool.grow(sequence.pages, end) ? sequence.tokens(sequence.size(), end) : List.of(), depth);
     }
@@ -232,23 +251,26 @@ final class Speculation {
                 || first < sequence.size()
                 || unsent <= 0
                 || idleMicros(sequence) == 0
+                || !shares.allowsSlice(sequence.ahead)
                 || isPutOff(runAhead.freeNanos())) {
             return null;
         }
         int end = first + runAhead.length(sequence, Math.min(unsent, longestDraft()), nowNanos);
-        return end == first || !admitted.pool.grow(sequence.pages, end)
-                ? null
-                : new Slice(
-                        sequence.id(),
-                        first,
-                        end - first,
-                        true,
-                        sequence.tokens(first + 1, end),
-                        0,
-                        false,
-                        List.of(),
-                        0,
-                        first - sequence.computed);
+        if (end == first || !admitted.pool.grow(sequence.pages, end)) {
+            return null;
+        }
+        shares.charge(sequence.ahead, first - sequence.size(), end - first, runAhead.blockedMicros(end - first));
+        return new Slice(
+                sequence.id(),
+                first,
+                end - first,
+                true,
+                sequence.tokens(first + 1, end),
+                0,
+                false,
+                List.of(),
+                0,
+                first - sequence.computed);
     }
 
     private boolean drafts(Sequence sequence) {

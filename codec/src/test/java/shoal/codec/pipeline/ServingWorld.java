@@ -103,6 +103,10 @@ final class ServingWorld extends PlainSurroundings {
 
     double loss;
     double rightGuesses = 0.7;
+
+    /** By session, for those that differ from {@link #rightGuesses}. */
+    final Map<Long, Double> rightGuessesOf = new HashMap<>();
+
     double doubled;
     double reordered;
     long logBytes = 1 << 20;
@@ -211,11 +215,15 @@ final class ServingWorld extends PlainSurroundings {
                         answer.request.session(), _ -> ServingWorld.undisturbed(answer.request, stages));
                 int from = Math.min(said.size(), tokens.length - prompt.size());
                 return said.subList(from, Math.min(said.size(), from + most)).stream()
-                        .mapToInt(token -> random.nextDouble() < rightGuesses ? token : 1)
+                        .mapToInt(token -> guess(answer, token))
                         .toArray();
             }
         }
         return new int[0];
+    }
+
+    private int guess(Answer answer, int token) {
+        return random.nextDouble() < rightGuessesOf.getOrDefault(answer.request.session(), rightGuesses) ? token : 1;
     }
 
     /** Adds a draft model that takes so long for each guess. */
@@ -230,7 +238,7 @@ final class ServingWorld extends PlainSurroundings {
                 expected.computeIfAbsent(wish.session(), _ -> ServingWorld.undisturbed(answer.request, stages));
         int from = Math.min(said.size(), wish.tokens().size() - answer.request.promptSize());
         List<Proposal> guesses = said.subList(from, Math.min(said.size(), from + wish.most())).stream()
-                .map(token -> new Proposal(random.nextDouble() < rightGuesses ? token : 1, Proposal.Source.MODEL))
+                .map(token -> new Proposal(guess(answer, token), Proposal.Source.MODEL))
                 .toList();
         draftBusyUntil = Math.max(draftBusyUntil, simulation.nowNanos()) + 1000L * draftMicros * wish.most();
         simulation.at(
