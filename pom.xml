@@ -755,6 +755,11 @@
               </oldVersion>
               <parameter>
                 <accessModifier>protected</accessModifier>
+                <excludes>
+                  <exclude>shoal.codec.internal</exclude>
+                  <exclude>shoal.bridge.internal</exclude>
+                  <exclude>@shoal.codec.internal.Internal</exclude>
+                </excludes>
                 <onlyModified>true</onlyModified>
                 <ignoreMissingOldVersion>false</ignoreMissingOldVersion>
                 <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>
@@ -814,6 +819,7 @@
             <configuration>
               <doclint>${shoal.doclint}</doclint>
               <failOnWarnings>${shoal.doclint.strict}</failOnWarnings>
+              <excludePackageNames>shoal.codec.internal:shoal.codec.internal.*:shoal.bridge.internal:shoal.bridge.internal.*</excludePackageNames>
               <legacyMode>true</legacyMode>
               <detectOfflineLinks>false</detectOfflineLinks>
               <notimestamp>true</notimestamp>

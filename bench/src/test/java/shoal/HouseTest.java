@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.dht.TrespasserManager;
+import shoal.codec.internal.Internal;
 
 /**
  * The walls of the house: which package may use which, and who alone may use a library. A new package, or a new arrow between
@@ -92,6 +93,7 @@ class HouseTest {
             "status");
 
     static {
+        may("codec.internal");
         may("codec.base");
         may("codec.sim", "codec.base");
         may("codec.metainfo", "codec.base");
@@ -1148,8 +1150,9 @@ class HouseTest {
         return Path.of(System.getProperty("shoal.repository", ".")).toAbsolutePath();
     }
 
+    /** The package {@code codec.internal.X} is the unreleased part of {@code codec.X}, and likewise in the bridge. */
     private static String room(String packageName) {
-        return packageName.replaceFirst("^shoal\\.", "");
+        return packageName.replaceFirst("^shoal\\.", "").replaceFirst("^(codec|bridge)\\.internal\\.", "$1.");
     }
 
     private static String targetOf(Dependency dependency) {
@@ -1165,6 +1168,7 @@ class HouseTest {
     private static List<String> crossings(JavaClasses classes) {
         return uses(classes)
                 .filter(use -> targetOf(use).startsWith("shoal."))
+                .filter(use -> !use.getTargetClass().isEquivalentTo(Internal.class))
                 .filter(use -> {
                     String from = room(use.getOriginClass().getPackageName());
                     String to = room(use.getTargetClass().getBaseComponentType().getPackageName());
