@@ -14,7 +14,9 @@ const [browserPath, files] = process.argv.slice(2);
 /** What the page of commit 6bb8d284 left in localStorage after two conversations. */
 const EARLIER = JSON.parse(readFileSync(new URL("earlier-storage.json", import.meta.url), "utf8"));
 /** The IndexedDB of commit 4e0f3369's page after two conversations, and its export of them. */
-const RELEASED = JSON.parse(readFileSync(new URL("storage-4e0f3369.json", import.meta.url), "utf8"));
+const FOURTH = JSON.parse(readFileSync(new URL("storage-4e0f3369.json", import.meta.url), "utf8"));
+/** The same of commit 3a6ba4f2, after a retry and an edit. A second conversation, begun after the export, awaits its answer. */
+const FIFTH = JSON.parse(readFileSync(new URL("storage-3a6ba4f2.json", import.meta.url), "utf8"));
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
 
 /** @type {Machine} */
@@ -356,15 +358,38 @@ test("an earlier version's conversations are moved without loss, through a crash
   await answer().getByText("One two").waitFor();
 });
 
-test("the conversations and the export of the last release open whole", async () => {
-  await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...RELEASED.storage }] });
+test("the versions, the pending answer and the export of the last release open whole", async () => {
+  await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...FIFTH.storage }] });
+  await open();
+  const pending = await desk.question();
+  assert.deepEqual([pending.method, pending.path], ["GET", "/v1/shoal/streams/kept-ef6bbc98ce7e2f646426aacf21c24564"]);
+  pending.say("A fox ran.");
+  await Promise.all([page.waitForRequest("**/stop"), pending.end()]);
+  await press("Menu");
+  await listed(page);
+  const [download] = await Promise.all([page.waitForEvent("download"), press("Export all")]);
+  const [fetched, ...others] = JSON.parse(readFileSync(await download.path(), "utf8")).conversations;
+  assert.equal(fetched.messages[1].content, "A fox ran.");
+  assert.deepEqual(others, FIFTH.exported.conversations);
+  assert.match(String(await importFile(JSON.stringify(FIFTH.exported))), /^Imported 0 conversations. 1 /);
+
+  await page.locator("#conversations [aria-current]", { hasText: "Zoë 🐟" }).click();
+  await answer().getByText("The opposite of morning").waitFor();
+  await press("Earlier version");
+  await answer().getByText("a girl named Suki").waitFor();
+  await footer().getByRole("button", { name: "Earlier version" }).click();
+  await answer().getByText("a girl named Kiki").waitFor();
+});
+
+test("the conversations and the export of 0.4 open whole", async () => {
+  await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...FOURTH.storage }] });
   await open();
   await press("Menu");
   await listed(page);
   const [download] = await Promise.all([page.waitForEvent("download"), press("Export all")]);
-  const { conversations } = RELEASED.exported;
+  const { conversations } = FOURTH.exported;
   assert.deepEqual(JSON.parse(readFileSync(await download.path(), "utf8")).conversations, conversations);
-  assert.equal(await importFile(JSON.stringify(RELEASED.exported)), "Imported 0 conversations. 2 were here already.");
+  assert.equal(await importFile(JSON.stringify(FOURTH.exported)), "Imported 0 conversations. 2 were here already.");
   await page.locator("#conversations [aria-current]", { hasText: "Zoë 🐟" }).click();
   await answer().getByText("girl named Lena lived in a small town").waitFor();
 

@@ -25,7 +25,8 @@ import tools.jackson.databind.JsonNode;
 
 /**
  * Starts a machine on each store in {@code resources/machines}, which the release of its name has written. The expected texts are that
- * release's, from random weights. The stores' keys belong to no machine, and STORE stands for their folder.
+ * release's, from random weights. The stores' keys belong to no machine, and STORE stands for their folder. Symbolic links and the
+ * {@code node/known} cache name that folder too, so they are left out.
  */
 final class EarlierMachinesIT {
     private static final String PULLED = "http://127.0.0.1:18098/tiny.gguf";
@@ -54,19 +55,39 @@ final class EarlierMachinesIT {
     @Tag("third-release")
     void theThirdKeepsItsSwarmSettingsAndModels() throws Exception {
         startOn(EarlierVersion.THIRD);
-        assertEquals("nfalnjnj", complete(PULLED, "Once", 4, "none"));
+        assertEquals("nfalnjnj", text(ask(PULLED, "Once", 4, "none")));
     }
 
     @Test
-    @Tag("promise")
+    @Tag("deep")
+    @Tag("fourth-release")
     void theFourthKeepsItsPeopleAdministratorAndAdapterToo() throws Exception {
         startOn(EarlierVersion.FOURTH);
-        assertEquals("oh\ufffdiqnfN a\ufffdoh", complete(PULLED, "Once upon a time number 0", 8, ANNS_KEY));
-        assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", complete("keeper", "Once upon a time number 0", 8, ANNS_KEY));
+        assertEquals("oh\ufffdiqnfN a\ufffdoh", text(ask(PULLED, "Once upon a time number 0", 8, ANNS_KEY)));
+        assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", text(ask("keeper", "Once upon a time number 0", 8, ANNS_KEY)));
         String members = command("members");
         assertTrue(members.matches("(?s).*laptop +8c3ca9ed +standby, admin, copy 0 % .*"), members);
         String people = command("people");
         assertTrue(people.matches("(?s).*Ann +chat .*phone.*") && !people.contains("never"), people);
+    }
+
+    /** Ben was removed, and Ann's long prompt lies in a kept prefix. Kept answers are only in memory. */
+    @Test
+    @Tag("promise")
+    void theFifthKeepsItsRecordsAndPrefixes() throws Exception {
+        String ann = "shoal-em5ance8325cbvryj654r4e792zg8fdq";
+        String ben = "shoal-3w68tm08gdjwaz9yhmgezd47p1j96xey";
+        startOn(EarlierVersion.FIFTH);
+        String people = command("people");
+        assertTrue(people.matches("(?s).*Ann +chat .*phone.*") && !people.contains("never"), people);
+        assertEquals(
+                "invalid_api_key", ask(PULLED, "Once", 1, ben).at("/error/code").asString());
+        JsonNode reply = ask(PULLED, "Once upon a time number 0. ".repeat(15) + "Once", 8, ann);
+        assertEquals("nt\ufffdnfnt\ufffd\ufffdiynt", text(reply));
+        assertEquals(288, reply.at("/usage/prompt_tokens_details/cached_tokens").asInt());
+        assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", text(ask("keeper", "Once upon a time number 0", 8, ann)));
+        String members = command("members");
+        assertTrue(members.matches("(?s).*laptop +f1ea0d40 +standby, admin.* 0\\.5\\.0.*"), members);
     }
 
     private void startOn(EarlierVersion version) throws IOException {
@@ -90,8 +111,11 @@ final class EarlierMachinesIT {
         assertEquals("2147483648", command("config", "get", "memory"));
     }
 
-    private String complete(String model, String prompt, int tokens, String key)
-            throws IOException, InterruptedException {
+    private static String text(JsonNode reply) {
+        return reply.at("/choices/0/text").asString(reply.toString());
+    }
+
+    private JsonNode ask(String model, String prompt, int tokens, String key) throws IOException, InterruptedException {
         JsonNode body = Checkout.JSON
                 .createObjectNode()
                 .put("model", model)
@@ -107,7 +131,7 @@ final class EarlierMachinesIT {
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
             String reply =
                     http.send(request, HttpResponse.BodyHandlers.ofString()).body();
-            return Checkout.JSON.readTree(reply).at("/choices/0/text").asString(reply);
+            return Checkout.JSON.readTree(reply);
         }
     }
 

@@ -14,7 +14,8 @@ enum EarlierVersion {
     /** It has {@code up} and {@code join} too, and speaks {@code shoal/2}. */
     SECOND("4afac4a9"),
     THIRD("6bb8d284"),
-    FOURTH("4e0f3369");
+    FOURTH("4e0f3369"),
+    FIFTH("3a6ba4f2");
 
     final String commit;
 

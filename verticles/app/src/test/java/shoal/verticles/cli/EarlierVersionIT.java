@@ -119,9 +119,16 @@ final class EarlierVersionIT {
     }
 
     @Test
-    @Tag("promise")
+    @Tag("deep")
+    @Tag("fourth-release")
     void aSwarmOfTheFourthIsUpgraded() throws Exception {
         upgradeOneMachineAtATime(EarlierVersion.FOURTH);
+    }
+
+    @Test
+    @Tag("promise")
+    void aSwarmOfTheFifthIsUpgraded() throws Exception {
+        upgradeOneMachineAtATime(EarlierVersion.FIFTH);
     }
 
     /** The stores keep the swarm, so no step needs a new invitation. Each layout is asked at the member's own port. */
