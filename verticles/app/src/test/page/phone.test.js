@@ -102,6 +102,24 @@ test("the page keeps the address of a machine that is off, and drops that of a r
   await page.waitForFunction((all) => localStorage.getItem("shoal.origins") === all, expected);
 });
 
+test("the page has loops stopped, beyond the repeats that were asked for, and says so", async () => {
+  await open();
+  for (const [text, most] of Object.entries({
+    "A story of 500 words, in twenty xylophones' pretty times.": "12",
+    "Write it ten times.": "12",
+    "Write it twenty-five times.": "99",
+    "A table of 1,500 empty rows": "1500",
+    "Schreib es 200-mal.": "200",
+  })) {
+    await ask(text);
+    const question = await desk.question();
+    assert.deepEqual(question.body.metadata, { shoal_max_repeats: most }, text);
+    question.say("Again. Again.");
+    await Promise.all([page.waitForRequest("**/stop"), question.end("repetition")]);
+    assert.match(await footer().locator(".error").innerText(), /kept repeating itself.*Press Retry/);
+  }
+});
+
 test("a proxy's limit is not taken for a machine that is gone", async () => {
   desk.answers["/v1/shoal/documents"] = 413;
   await open();

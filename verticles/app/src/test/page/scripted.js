@@ -26,7 +26,7 @@ const FEED = {
 /** A question that waits for its answer. */
 class Question {
   /**
-   * @param {{seed: number, messages: {content: string}[], continue_final_message: boolean}} body
+   * @param {{seed: number, messages: {content: string}[], continue_final_message: boolean, metadata: object}} body
    * @param {ServerResponse} response
    */
   constructor(body, response) {
@@ -42,9 +42,9 @@ class Question {
     for (const content of pieces) this.#send({ choices: [{ delta: { content } }] });
   }
 
-  end() {
+  end(finish_reason = "stop") {
     const shoal = { stages: [{ node: "n" }], recoveries: 0, first_token_ms: 0, total_ms: 1000 };
-    this.#send({ choices: [{ finish_reason: "stop" }], shoal, usage: { completion_tokens: 2, total_tokens: 9 } });
+    this.#send({ choices: [{ finish_reason }], shoal, usage: { completion_tokens: 2, total_tokens: 9 } });
     this.response.end();
   }
 

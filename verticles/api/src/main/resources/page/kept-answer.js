@@ -3,6 +3,7 @@
 import { ask, events, insist, Refusal } from "./api.js";
 import { counted, dotted, rounded } from "./format.js";
 import { answered, chats, PROMPT_SHARE, promptFields } from "./prompt.js";
+import { mostRepeats } from "./repeats.js";
 import { namesFrom, save } from "./storage.js";
 
 /**
@@ -15,7 +16,11 @@ import { namesFrom, save } from "./storage.js";
 
 const PATH = "v1/shoal/streams/";
 const UNRELEASED = "release-";
-const LONG = "The answer is as long as the model can write at once. Press Continue for more.";
+/** @type {Record<string, string | undefined>} By the finish reason. */
+const CUT_SHORT = {
+  length: "The answer is as long as the model can write at once. Press Continue for more.",
+  repetition: "The model kept repeating itself, so the answer was stopped. Press Retry, or ask in other words.",
+};
 
 const newId = () =>
   `kept-${Array.from(crypto.getRandomValues(new Uint8Array(32)), (each) => (each % 16).toString(16)).join("")}`;
@@ -76,6 +81,7 @@ export const bySwarm = (answer, signal) =>
       ...(most > 0 && history.length > 1 && chats(settings.model) && { truncate_prompt_tokens: most, num_ctx: most }),
       seed: Math.floor(Math.random() * 2 ** 48),
       max_tokens: 0,
+      metadata: { shoal_max_repeats: String(mostRepeats(history[history.length - 1].content)) },
       stream: true,
       stream_options: { include_usage: true },
     };
@@ -112,8 +118,8 @@ async function read(answer, stream, onProgress) {
   const kept = warnings.find(({ kept_messages }) => kept_messages)?.kept_messages;
   const firstSeen = kept && answered(history).at(begun - kept);
   Object.assign(reply, {
-    complete: finish_reason !== "length",
-    error: finish_reason === "length" ? LONG : undefined,
+    complete: !CUT_SHORT[finish_reason],
+    error: CUT_SHORT[finish_reason],
     tokens: usage?.total_tokens,
     unseen: firstSeen ? history.indexOf(firstSeen) : undefined,
     note: dotted(

@@ -76,6 +76,34 @@ final class KeptAnswerStoryTest {
         }
     }
 
+    @Test
+    void aLoopStopsWithoutAListenerAndOnlyIfThatWasAskedFor(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.story(directory)) {
+            Computer desk = testbed.on("desk").up(Checkout.MODEL.toString()).awaitStart();
+            String ann = desk.command("people", "add", "Ann", "--key");
+            String loop = "{\"prompt\":\"Once\",\"max_tokens\":480,\"temperature\":0,\"logit_bias\":{\"727\":100}}";
+            String watched = loop.replace("}}", "},\"metadata\":{\"shoal_max_repeats\":\"12\"}}");
+
+            leaveAfterFirstWords(desk, question(desk, 1).POST(HttpRequest.BodyPublishers.ofString(watched)), ann);
+            List<JsonNode> whole = events(desk.request("POST", path(2), loop, KEY, ann));
+            List<JsonNode> stopped = events(desk.request("GET", path(1), "", KEY, ann));
+
+            assertEquals(" afternoon".repeat(480), text(whole));
+            assertEquals("length", reason(whole.getLast()));
+            assertEquals(" afternoon".repeat(400), text(stopped));
+            assertEquals("repetition", reason(stopped.getLast()));
+            List<JsonNode> cutOff = events(desk.request("POST", path(3), watched.replace("480", "120"), KEY, ann));
+            assertEquals("repetition", reason(cutOff.getLast()));
+            String byApi =
+                    desk.request("POST", "/v1/completions", watched, KEY, ann).body();
+            assertEquals("length", reason(Checkout.JSON.readTree(byApi)));
+        }
+    }
+
+    private static String reason(JsonNode event) {
+        return event.at("/choices/0/finish_reason").asString();
+    }
+
     /** The question would need more than two minutes on this link. */
     @Test
     @Tag("deep")

@@ -35,6 +35,11 @@ final class AnswerWriter implements OnBehalf {
 
     private static final long RETRY_MILLIS = 2000;
 
+    /** The limit lies in the question, so that a successor has it too, and in its metadata, which older machines pass over. */
+    private static final String MOST_REPEATS = "/metadata/shoal_max_repeats";
+
+    private static final String LOOPED = "repetition";
+
     final String secret = UUID.randomUUID().toString();
     private final Vertx vertx;
     private final ProxyServer server;
@@ -46,6 +51,7 @@ final class AnswerWriter implements OnBehalf {
     private List<ReplyEvent> rest = List.of();
 
     private @Nullable HttpClientRequest request;
+    private @Nullable List<LoopDetector> detectors;
     private boolean hearsNews;
     private boolean isCancelled;
     private int retries;
@@ -117,8 +123,35 @@ final class AnswerWriter implements OnBehalf {
             rest = end.events();
         } else if (!isCancelled) {
             transcript.hear(news);
-            answer.grew();
+            grew();
         }
+    }
+
+    private void grew() {
+        answer.grew();
+        if (!isCancelled && detectors().stream().anyMatch(LoopDetector::loops)) {
+            finishFor(LOOPED);
+            answer.end(last);
+        }
+    }
+
+    /** Reads the question when first asked, by which time the server has accepted it. */
+    private List<LoopDetector> detectors() {
+        if (detectors == null) {
+            int most = JsonMapper.shared()
+                    .reader()
+                    .at(MOST_REPEATS)
+                    .readTree(transcript.question())
+                    .asInt(0);
+            detectors = most > 0
+                    ? List.of(new LoopDetector(transcript.thought, most), new LoopDetector(transcript.content, most))
+                    : List.of();
+        }
+        return detectors;
+    }
+
+    private void finishFor(String reason) {
+        last.putArray("choices").addObject().put("finish_reason", reason);
     }
 
     private void read(String line) {
@@ -141,7 +174,9 @@ final class AnswerWriter implements OnBehalf {
                 .filter(event::hasNonNull)
                 .forEach(field -> last.set(field, event.get(field)));
         if (choice.hasNonNull("finish_reason")) {
-            last.putArray("choices").addObject().set("finish_reason", choice.get("finish_reason"));
+            String finish = choice.get("finish_reason").asString();
+            boolean looped = finish.equals("length") && detectors().stream().anyMatch(LoopDetector::wasCutOffInLoop);
+            finishFor(looped ? LOOPED : finish);
         }
         if (!hearsNews && !choice.isMissingNode()) { // The whole request was handed on, so its answer begins anew.
             if (resumed() != null) {
@@ -151,7 +186,7 @@ final class AnswerWriter implements OnBehalf {
             transcript.thought.append(choice.at("/delta/reasoning_content").asString(""));
             transcript.content.append(
                     choice.at("/delta/content").asString(choice.path("text").asString("")));
-            answer.grew();
+            grew();
         }
     }
 
