@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.models.Supply;
+import shoal.codec.residency.ModelHolds.Hold;
 
 /** The requests of this machine's clients. Each waits until its model is ready, and then holds it in memory until it is over. */
 final class Admissions {
@@ -27,7 +28,8 @@ final class Admissions {
     private final LastUses uses;
     private final Consumer<ResidencyEffect> effects;
     private final Affinity affinity = new Affinity();
-    private final Map<Long, Hold> holds = new LinkedHashMap<>();
+    private final Map<Long, Hold> holds = new HashMap<>();
+    private final Map<String, ModelHolds> byModel = new LinkedHashMap<>();
     private final Map<String, LastUses.Wish> ended = new HashMap<>();
 
     /** The models that have been ready. From then on their coordinators say what is wrong, and hold requests through a failover. */
@@ -51,24 +53,6 @@ final class Admissions {
     /** When a steward was last within reach. */
     private long ledNanos;
 
-    private static final class Hold {
-        final ResidencyInput.Acquire wish;
-        final long sinceNanos;
-
-        @Nullable NodeId at;
-
-        String told = "";
-        boolean hasOldWeights;
-
-        /** How long its model was stuck between the attempts to load it. */
-        long stuckNanos;
-
-        Hold(ResidencyInput.Acquire wish, long sinceNanos) {
-            this.wish = wish;
-            this.sinceNanos = sinceNanos;
-        }
-    }
-
     Admissions(NodeId self, LastUses uses, Consumer<ResidencyEffect> effects) {
         this.self = self;
         this.uses = uses;
@@ -81,11 +65,26 @@ final class Admissions {
     }
 
     void add(ResidencyInput.Acquire wish, long nowNanos) {
-        holds.put(wish.request(), new Hold(wish, nowNanos));
+        remove(wish.request());
+        long spellNanos = nowNanos - stuckSinceNanos.getOrDefault(wish.file(), nowNanos);
+        holds.put(
+                wish.request(),
+                byModel.computeIfAbsent(wish.file(), _ -> new ModelHolds()).add(wish, nowNanos, spellNanos));
+    }
+
+    private @Nullable Hold remove(long request) {
+        Hold hold = holds.remove(request);
+        if (hold != null) {
+            byModel.computeIfPresent(hold.wish.file(), (_, own) -> {
+                own.remove(hold);
+                return own.isEmpty() ? null : own;
+            });
+        }
+        return hold;
     }
 
     void release(long request, long nowNanos) {
-        if (holds.remove(request) instanceof Hold hold && hold.at != null) {
+        if (remove(request) instanceof Hold hold && hold.isAdmitted()) {
             used(hold.wish.file(), Demand.UNSAID, nowNanos);
         }
     }
@@ -98,9 +97,9 @@ final class Admissions {
     void weightsChanged(Loadable before) {
         replaced.put(before.file(), before.weights());
         proven.remove(before.file());
-        holds.values()
-                .forEach(hold -> hold.hasOldWeights |=
-                        hold.at != null && hold.wish.file().equals(before.file()));
+        if (byModel.get(before.file()) instanceof ModelHolds own) {
+            own.weightsChanged();
+        }
     }
 
     private boolean runsOldWeights(Load load, SwarmReports swarm) {
@@ -122,20 +121,15 @@ final class Admissions {
     }
 
     Map<String, Demand> demands(long nowNanos) {
-        Map<String, List<Hold>> byFile = holds.values().stream()
-                .collect(Collectors.groupingBy(hold -> hold.wish.file(), HashMap::new, Collectors.toList()));
-        ended.keySet().forEach(file -> byFile.putIfAbsent(file, List.of()));
         var all = new HashMap<String, Demand>();
-        byFile.forEach((file, own) -> {
-            var running = new HashMap<NodeId, Integer>();
-            long waited = -1;
-            for (Hold hold : own) {
-                if (hold.at != null) {
-                    running.merge(hold.at, 1, Integer::sum);
-                } else {
-                    waited = Math.max(waited, (nowNanos - hold.sinceNanos) / 1_000_000);
-                }
-            }
+        var wanted = new HashSet<>(byModel.keySet());
+        wanted.addAll(ended.keySet());
+        wanted.forEach(file -> {
+            ModelHolds own = byModel.get(file);
+            Map<NodeId, Integer> running = own == null ? Map.of() : own.running();
+            long waited = own != null && own.longestWaiting() instanceof Hold first
+                    ? (nowNanos - first.sinceNanos) / 1_000_000
+                    : -1;
             all.put(
                     file,
                     ended.get(file) instanceof LastUses.Wish(long nanos, long keepMillis)
@@ -161,9 +155,24 @@ final class Admissions {
         wasOrphan = isOrphan;
         hasMetCoordinator |= swarm.coordinators().stream().anyMatch(swarm.reports()::containsKey);
         boolean isAbandoned = isOrphan && !hasMetCoordinator || nowNanos - ledNanos >= TAKE_OVER_NANOS;
-        var added = new HashMap<NodeId, Integer>();
         boolean changed = watchesFiles && endVainWaits(plan, swarm, nowNanos);
-        for (Hold hold : holds.values().stream().filter(each -> each.at == null).toList()) {
+        for (ModelHolds own : List.copyOf(byModel.values())) {
+            changed |= endWaits(own, plan, swarm, isOrphan, isAbandoned, nowNanos);
+        }
+        return changed;
+    }
+
+    /** A model's requests differ only in their age, so those behind one that goes on waiting need no look. */
+    private boolean endWaits(
+            ModelHolds own,
+            Map<String, Load> plan,
+            SwarmReports swarm,
+            boolean isOrphan,
+            boolean isAbandoned,
+            long nowNanos) {
+        var added = new HashMap<NodeId, Integer>();
+        boolean changed = false;
+        while (own.longestWaiting() instanceof Hold hold) {
             String file = hold.wish.file();
             Load load = plan.get(file);
             Loadable model = swarm.models().get(file);
@@ -176,7 +185,7 @@ final class Admissions {
                     && load.edition().equals(model.edition())
                     && (proven.contains(file)
                             || isReady(load, swarm, nowNanos)
-                            || hasGivenUp(hold, swarm.foremost(load), nowNanos))) {
+                            || hasGivenUp(own, hold, swarm.foremost(load), nowNanos))) {
                 List<NodeId> serving = swarm.serving(load);
                 NodeId at = serving.isEmpty()
                         ? self
@@ -187,6 +196,7 @@ final class Admissions {
                 added.merge(at, 1, Integer::sum);
                 used(file, hold.wish.keepMillis(), nowNanos);
                 admit(
+                        own,
                         hold,
                         at,
                         !serving.isEmpty()
@@ -195,7 +205,7 @@ final class Admissions {
                     || isAbandoned
                             && model.kept()
                             && (hasMetCoordinator || nowNanos - hold.sinceNanos >= PATIENCE_NANOS)) {
-                admit(hold, self, false); // An older coordinator may serve it.
+                admit(own, hold, self, false); // An older coordinator may serve it.
             } else if (isAbandoned && nowNanos - hold.sinceNanos >= PATIENCE_NANOS) {
                 refuse(
                         hold,
@@ -209,7 +219,7 @@ final class Admissions {
                         model.name()
                                 + " shares its weights with a model that stays loaded for a machine with an older Shoal. Update Shoal there");
             } else {
-                continue;
+                break;
             }
             changed = true;
         }
@@ -218,25 +228,27 @@ final class Admissions {
 
     private boolean endVainWaits(Map<String, Load> plan, SwarmReports swarm, long nowNanos) {
         files.review(
-                holds.values().stream().map(hold -> hold.wish.file()).collect(Collectors.toSet()),
+                byModel.keySet(),
                 plan.values().stream()
                         .filter(load -> hasPipeline(load, swarm))
                         .map(Load::file)
                         .collect(Collectors.toSet()),
                 plan.keySet(),
                 nowNanos);
-        List<Hold> vain = holds.values().stream()
-                .filter(hold -> files.isInVain(hold.wish.file(), hold.at != null, nowNanos))
-                .toList();
-        vain.forEach(hold -> refuse(hold, files.supplyOf(hold.wish.file()).refusalOf(swarm.name(hold.wish.file()))));
-        List<Hold> outdated = holds.values().stream()
-                .filter(hold -> hold.hasOldWeights
-                        && plan.get(hold.wish.file()) instanceof Load load
-                        && !hasPipeline(load, swarm))
-                .toList();
-        outdated.forEach(
-                hold -> refuse(hold, "the file of " + swarm.name(hold.wish.file()) + " has changed. Ask again"));
-        return !vain.isEmpty() || !outdated.isEmpty();
+        int before = holds.size();
+        new LinkedHashMap<>(byModel).forEach((file, own) -> {
+            for (boolean areAdmitted : List.of(true, false)) {
+                if (files.isInVain(file, areAdmitted, nowNanos)) {
+                    own.all(areAdmitted)
+                            .forEach(hold -> refuse(hold, files.supplyOf(file).refusalOf(swarm.name(file))));
+                }
+            }
+            if (plan.get(file) instanceof Load load && !hasPipeline(load, swarm)) {
+                own.withOldWeights()
+                        .forEach(hold -> refuse(hold, "the file of " + swarm.name(file) + " has changed. Ask again"));
+            }
+        });
+        return holds.size() < before;
     }
 
     /** A coordinator stays ready for requests while it replaces its pipeline, so only its card tells. */
@@ -250,13 +262,11 @@ final class Admissions {
 
     /** Tells the requests that still wait why, if that is news. */
     void explain(Map<String, Load> plan, SwarmReports swarm) {
-        for (Hold hold : holds.values()) {
-            String why = hold.at == null ? reason(hold.wish.file(), plan, swarm) : hold.told;
-            if (!why.equals(hold.told)) {
-                hold.told = why;
-                effects.accept(new ResidencyEffect.Wait(hold.wish.request(), why));
+        byModel.forEach((file, own) -> {
+            if (own.longestWaiting() != null) {
+                own.explain(reason(file, plan, swarm), effects);
             }
-        }
+        });
     }
 
     private void observe(Load load, Map<String, Load> plan, SwarmReports swarm, long nowNanos) {
@@ -279,10 +289,9 @@ final class Admissions {
         }
         if (!mayGetRoom && runner.state().isTrouble()) {
             stuckSinceNanos.putIfAbsent(load.file(), nowNanos);
-        } else if (stuckSinceNanos.remove(load.file()) instanceof Long since) {
-            holds.values().stream()
-                    .filter(hold -> hold.wish.file().equals(load.file()))
-                    .forEach(hold -> hold.stuckNanos += nowNanos - Math.max(since, hold.sinceNanos));
+        } else if (stuckSinceNanos.remove(load.file()) instanceof Long since
+                && byModel.get(load.file()) instanceof ModelHolds own) {
+            own.wasStuck(nowNanos - since);
         }
     }
 
@@ -302,17 +311,17 @@ final class Admissions {
     }
 
     /** The coordinator then tells the cause. It tries again each second, so the spells between its attempts add up. */
-    private boolean hasGivenUp(Hold hold, Runner runner, long nowNanos) {
+    private boolean hasGivenUp(ModelHolds own, Hold hold, Runner runner, long nowNanos) {
         // A file that has just been put back is found at the next attempt after its check.
         if (watchesFiles && runner.state() == Runner.State.NOT_FOUND && nowNanos - hold.sinceNanos < PATIENCE_NANOS) {
             return false;
         }
         return stuckSinceNanos.get(hold.wish.file()) instanceof Long since
-                && hold.stuckNanos + nowNanos - since >= PATIENCE_NANOS;
+                && own.stuckNanos(hold) + nowNanos - since >= PATIENCE_NANOS;
     }
 
-    private void admit(Hold hold, NodeId at, boolean isChoice) {
-        hold.at = at;
+    private void admit(ModelHolds own, Hold hold, NodeId at, boolean isChoice) {
+        own.admit(hold, at);
         if (hold.wish.conversation().equals(Affinity.Conversation.RESUMABLE)) {
             resumable.add(hold.wish.file());
         }
@@ -320,7 +329,7 @@ final class Admissions {
     }
 
     private void refuse(Hold hold, String why) {
-        holds.remove(hold.wish.request());
+        remove(hold.wish.request());
         effects.accept(new ResidencyEffect.Refuse(hold.wish.request(), why));
     }
 
