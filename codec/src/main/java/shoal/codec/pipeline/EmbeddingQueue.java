@@ -4,7 +4,6 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -19,7 +18,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.TextBatchHead;
 
 /**
- * Decides which texts go through the stages of an embedding model, and when. Users take turns batch by batch, and so do the requests of each. Stages keep nothing
+ * Decides which texts go through the stages of an embedding model, and when. Users take turns batch by batch, and so do the requests of each.
+ * Short requests of one user share a batch. Stages keep nothing
  * of a finished text, so after a loss the texts that have no vector yet are simply sent again.
  */
 public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, EmbeddingQueue.Effect> {
@@ -74,32 +74,16 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
         record Fail(long request, ErrorCode code, String message) implements Effect {}
     }
 
-    private static final class Request {
-        final long id;
-        final String user;
-        final List<int[]> texts;
-        final List<float[]> vectors = new ArrayList<>();
-        final long submittedNanos;
-        int nextText;
-        int nextPosition;
-        int lostAttempts;
-
-        Request(Input.Submit submitted, long nowNanos) {
-            id = submitted.request();
-            user = submitted.user();
-            texts = submitted.texts();
-            submittedNanos = nowNanos;
-        }
-    }
-
-    private record Sent(Request request, int firstText, TextBatchHead head) {}
+    /** @param requests several only if the batch has all texts of each */
+    private record Sent(List<EmbeddingRequest> requests, int firstText, TextBatchHead head) {}
 
     private final long pipeline;
     private final Settings settings;
 
-    /** In the order of their next turns. */
-    private final SequencedMap<Long, Request> requests = new LinkedHashMap<>();
+    /** The oldest comes first. */
+    private final SequencedMap<Long, EmbeddingRequest> requests = new LinkedHashMap<>();
 
+    private final EmbeddingTurns turns = new EmbeddingTurns();
     private final Map<Integer, Sent> underWay = new HashMap<>();
     private final List<Effect> effects = new ArrayList<>();
     private Input.@Nullable Ready stages;
@@ -126,8 +110,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
             case Input.Done(Frame.Embedded result) ->
                 answered(result.epoch(), result.batch(), nowNanos).ifPresent(sent -> collect(sent, result.vectors()));
             case Input.Failed(Frame.EmbedFailed failure) ->
-                answered(failure.epoch(), failure.batch(), nowNanos)
-                        .ifPresent(sent -> fail(sent.request.id, failure.code(), failure.message()));
+                answered(failure.epoch(), failure.batch(), nowNanos).ifPresent(sent -> failed(sent, failure));
             case Input.Advanced() -> changedNanos = nowNanos;
             case Input.Tick() -> expire(nowNanos);
         }
@@ -137,10 +120,12 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
 
     @Override
     public long deadlineNanos() {
-        return requests.values().stream().mapToLong(this::deadline).min().orElse(Long.MAX_VALUE);
+        return requests.isEmpty()
+                ? Long.MAX_VALUE
+                : deadline(requests.firstEntry().getValue());
     }
 
-    private long deadline(Request request) {
+    private long deadline(EmbeddingRequest request) {
         return stages == null
                 ? Math.max(changedNanos, request.submittedNanos)
                         + settings.stall().toNanos()
@@ -148,16 +133,17 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     }
 
     private void submit(Input.Submit submitted, long nowNanos) {
-        boolean isOnly = requests.values().stream().noneMatch(each -> each.user.equals(submitted.user()));
+        boolean isOnly = !turns.has(submitted.user());
         if (requests.size() >= settings.maxRequests() + (isOnly ? Scheduler.RESERVE : 0)) {
             effects.add(new Effect.Fail(
                     submitted.request(),
                     ErrorCode.BUSY,
                     requests.size() + " requests wait already; ask again later, or raise coordinator.queue"));
-        } else if (isOnly) {
-            requests.putFirst(submitted.request(), new Request(submitted, nowNanos));
         } else {
-            requests.put(submitted.request(), new Request(submitted, nowNanos));
+            var request = new EmbeddingRequest(submitted, settings.inParts(), nowNanos);
+            forget(request.id);
+            requests.put(request.id, request);
+            turns.add(request);
         }
     }
 
@@ -171,10 +157,10 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     }
 
     private void rewind() {
-        for (Request request : List.copyOf(requests.values())) {
+        for (EmbeddingRequest request : List.copyOf(requests.values())) {
             boolean interrupted = request.nextText > request.vectors.size() || request.nextPosition > 0;
-            request.nextText = request.vectors.size();
-            request.nextPosition = 0;
+            request.rewind();
+            turns.update(request);
             if (interrupted && ++request.lostAttempts >= MAX_ATTEMPTS) {
                 fail(request.id, ErrorCode.LOST, lost + ". Ask again.");
             }
@@ -187,11 +173,9 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
                 ? lost + ", and no machine took over within " + settings.stall().toSeconds() + " s. "
                         + Scheduler.NO_SUCCESSOR
                 : "the stages have not answered for " + SILENCE.toMinutes() + " minutes. Ask again.";
-        for (Request request : List.copyOf(requests.values())) {
-            if (nowNanos >= deadline(request)) {
-                fail(request.id, ErrorCode.LOST, message);
-                underWay.clear();
-            }
+        while (!requests.isEmpty() && nowNanos >= deadlineNanos()) {
+            fail(requests.firstEntry().getKey(), ErrorCode.LOST, message);
+            underWay.clear();
         }
     }
 
@@ -203,105 +187,87 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
         return Optional.ofNullable(sent);
     }
 
+    /** Any text of a shared batch may be at fault, so each request gets a try of its own. */
+    private void failed(Sent sent, Frame.EmbedFailed failure) {
+        for (EmbeddingRequest request : sent.requests) {
+            if (sent.requests.size() == 1) {
+                fail(request.id, failure.code(), failure.message());
+            } else if (requests.containsKey(request.id)) {
+                request.isSuspect = true;
+                request.rewind();
+                turns.update(request);
+            }
+        }
+    }
+
     private void collect(Sent sent, ByteBuffer vectors) {
-        Request request = sent.request;
-        if (sent.head.more() || !requests.containsKey(request.id)) {
+        if (sent.head.more()) {
             return;
         }
         if (vectors.remaining() != sent.head.lengths().size() * settings.width() * Float.BYTES
-                || sent.firstText != request.vectors.size()) {
-            fail(
+                || sent.firstText != sent.requests.getFirst().vectors.size()) {
+            sent.requests.forEach(request -> fail(
                     request.id,
                     ErrorCode.INTERNAL,
-                    "the last stage's vectors do not fit the texts; check the logs of the nodes");
+                    "the last stage's vectors do not fit the texts; check the logs of the nodes"));
             return;
         }
         var values = vectors.duplicate().order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer();
-        while (values.hasRemaining()) {
-            float[] vector = new float[settings.width()];
-            values.get(vector);
-            request.vectors.add(vector);
-        }
-        request.lostAttempts = 0;
-        if (request.vectors.size() == request.texts.size()) {
-            requests.remove(request.id);
-            effects.add(new Effect.Finish(request.id, request.vectors));
+        for (EmbeddingRequest request : sent.requests) {
+            while (values.hasRemaining() && request.vectors.size() < request.texts.size()) {
+                float[] vector = new float[settings.width()];
+                values.get(vector);
+                request.vectors.add(vector);
+            }
+            request.lostAttempts = 0;
+            if (request.vectors.size() == request.texts.size() && forget(request.id)) {
+                effects.add(new Effect.Finish(request.id, request.vectors));
+            }
         }
     }
 
     private void fail(long request, ErrorCode code, String message) {
-        if (requests.remove(request) != null) {
+        if (forget(request)) {
             effects.add(new Effect.Fail(request, code, message));
         }
+    }
+
+    private boolean forget(long id) {
+        EmbeddingRequest request = requests.remove(id);
+        if (request != null) {
+            turns.remove(request);
+        }
+        return request != null;
     }
 
     /** One batch more than there are stages hides the round trip to the coordinator. */
     private void fill(long nowNanos) {
         Input.Ready ready = stages;
-        while (ready != null && underWay.size() <= ready.stages()) {
-            Request request = nextTurn();
-            if (request == null) {
-                return;
-            }
-            List.copyOf(requests.values()).stream()
-                    .filter(each -> each.user.equals(request.user))
-                    .forEach(each -> requests.putLast(each.id, each));
-            requests.putLast(request.id, request);
+        while (ready != null && underWay.size() <= ready.stages() && turns.next() instanceof EmbeddingRequest request) {
             changedNanos = nowNanos;
             send(request, ready.epoch());
         }
     }
 
-    /** A stage holds the keys and values of one unfinished text, so a second long text waits for the first. */
-    private @Nullable Request nextTurn() {
-        boolean occupied = requests.values().stream().anyMatch(request -> request.nextPosition > 0);
-        return requests.values().stream()
-                .filter(request -> request.nextText < request.texts.size())
-                .filter(request -> !occupied || request.nextPosition > 0 || !needsParts(request))
-                .findFirst()
-                .orElse(null);
-    }
-
-    private boolean needsParts(Request request) {
-        return settings.inParts() && request.texts.get(request.nextText).length > BATCH_TOKENS;
-    }
-
-    private void send(Request request, Epoch epoch) {
-        int firstText = request.nextText;
-        int position = request.nextPosition;
-        List<int[]> texts = needsParts(request) ? List.of(takePart(request)) : takeTexts(request);
+    private void send(EmbeddingRequest first, Epoch epoch) {
+        int firstText = first.nextText;
+        int position = first.nextPosition;
+        boolean shares = first.mayShare(BATCH_TOKENS, TextBatchHead.MAX_TEXTS);
+        var batched = new ArrayList<>(List.of(first));
+        var texts = new ArrayList<>(turns.take(first));
+        long room = BATCH_TOKENS - first.tokens;
+        while (shares
+                && turns.nextOf(first.user) instanceof EmbeddingRequest next
+                && next.mayShare(room, TextBatchHead.MAX_TEXTS - texts.size())) {
+            batched.add(next);
+            texts.addAll(turns.take(next));
+            room -= next.tokens;
+        }
         List<Integer> lengths = texts.stream().map(text -> text.length).toList();
-        var head = new TextBatchHead(pipeline, epoch, nextNumber++, 0, lengths, position, request.nextPosition > 0);
+        var head = new TextBatchHead(pipeline, epoch, nextNumber++, 0, lengths, position, first.nextPosition > 0);
         ByteBuffer ids = ByteBuffer.allocate(head.tokenCount() * Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         texts.forEach(ids.asIntBuffer()::put);
-        underWay.put(head.number(), new Sent(request, firstText, head));
+        underWay.put(head.number(), new Sent(batched, firstText, head));
         effects.add(new Effect.Send(new Frame.Embed(head, ids)));
-    }
-
-    private static int[] takePart(Request request) {
-        int[] text = request.texts.get(request.nextText);
-        int[] part = Arrays.copyOfRange(
-                text, request.nextPosition, Math.min(text.length, request.nextPosition + BATCH_TOKENS));
-        request.nextPosition += part.length;
-        if (request.nextPosition == text.length) {
-            request.nextPosition = 0;
-            request.nextText++;
-        }
-        return part;
-    }
-
-    private static List<int[]> takeTexts(Request request) {
-        List<int[]> taken = new ArrayList<>();
-        int tokens = 0;
-        while (request.nextText < request.texts.size() && taken.size() < TextBatchHead.MAX_TEXTS) {
-            int[] text = request.texts.get(request.nextText);
-            tokens += text.length;
-            if (tokens > BATCH_TOKENS && !taken.isEmpty()) {
-                break;
-            }
-            taken.add(text);
-            request.nextText++;
-        }
-        return taken;
     }
 }
