@@ -1,9 +1,10 @@
 package shoal.codec.pipeline;
 
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,24 +18,32 @@ final class FairQueue {
     /** The last sequence that a user has under way gives way to others so often, and then runs to its end. */
     private static final int MOST_PASSED_OVER = 4;
 
-    private final ArrayDeque<Sequence> again = new ArrayDeque<>();
-    private final Map<String, ArrayDeque<Sequence>> byUser = new LinkedHashMap<>();
+    private final SequencedSet<Sequence> again = new LinkedHashSet<>();
+    private final Map<String, SequencedSet<Sequence>> byUser = new LinkedHashMap<>();
     private final Map<String, Integer> running = new HashMap<>();
 
     /** Those that run and those that wait. */
     private final Map<String, Integer> requests = new HashMap<>();
 
+    private final IntMultiset requestCounts = new IntMultiset();
+    private final IntMultiset contexts = new IntMultiset();
     private int size;
 
     int size() {
         return size;
     }
 
+    /** The longest {@link Sequence#neededContext} in the queue. */
+    int neededContext() {
+        return contexts.max();
+    }
+
     void add(Sequence sequence) {
-        (sequence.isResuming() ? again : byUser.computeIfAbsent(sequence.user, _ -> new ArrayDeque<>()))
+        (sequence.isResuming() ? again : byUser.computeIfAbsent(sequence.user, _ -> new LinkedHashSet<>()))
                 .addLast(sequence);
-        requests.merge(sequence.user, 1, FairQueue::sum);
+        count(sequence.user, 1);
         size++;
+        contexts.add(sequence.neededContext());
     }
 
     /** Whether one user has so many more requests than another that they give way to the other's. */
@@ -43,11 +52,11 @@ final class FairQueue {
     }
 
     boolean isCrowded(String user) {
-        return requests.size() > 1 && requests.keySet().stream().anyMatch(other -> crowds(other, user));
+        return requests.size() > 1 && requestCounts.max() >= requests.getOrDefault(user, 0) + FEW;
     }
 
     int waiting(String user) {
-        return byUser.get(user) instanceof ArrayDeque<Sequence> own ? own.size() : 0;
+        return byUser.get(user) instanceof SequencedSet<Sequence> own ? own.size() : 0;
     }
 
     /** Whether a running sequence is to be preempted rather than let another lack a slot or pages. */
@@ -61,7 +70,7 @@ final class FairQueue {
 
     /** Whether a sequence waits for the first time. */
     boolean isNew(Sequence sequence) {
-        return again.peekFirst() != sequence;
+        return firstAgain() != sequence;
     }
 
     /** Returns a preempted sequence to the head of the queue. */
@@ -69,21 +78,28 @@ final class FairQueue {
         running.merge(sequence.user, -1, FairQueue::sum);
         again.addFirst(sequence);
         size++;
+        contexts.add(sequence.neededContext());
     }
 
     /** Returns the next sequence, or null. */
     @Nullable Sequence peek() {
-        Sequence first = again.peekFirst();
-        ArrayDeque<Sequence> best = null;
+        Sequence first = firstAgain();
+        if (first != null && requests.getOrDefault(first.user, 0) <= FEW) {
+            return first;
+        }
+        SequencedSet<Sequence> best = null;
         int fewest = Integer.MAX_VALUE;
-        for (Map.Entry<String, ArrayDeque<Sequence>> user : byUser.entrySet()) {
+        for (Map.Entry<String, SequencedSet<Sequence>> user : byUser.entrySet()) {
             int has = running.getOrDefault(user.getKey(), 0);
             if (has < fewest && (first == null || mayOvertake(user.getKey(), first))) {
                 fewest = has;
                 best = user.getValue();
             }
+            if (fewest == 0) {
+                break; // Few users have a running sequence, so the search ends early in any crowd.
+            }
         }
-        return best == null ? first : best.peekFirst();
+        return best == null ? first : best.getFirst();
     }
 
     private boolean mayOvertake(String user, Sequence first) {
@@ -95,14 +111,14 @@ final class FairQueue {
 
     /** Removes the next sequence from the queue. */
     void begin(Sequence sequence) {
-        if (again.peekFirst() instanceof Sequence first && first != sequence && !running.containsKey(first.user)) {
+        if (firstAgain() instanceof Sequence first && first != sequence && !running.containsKey(first.user)) {
             first.passedOver++;
         }
         remove(sequence);
-        requests.merge(sequence.user, 1, FairQueue::sum);
+        count(sequence.user, 1);
         String user = sequence.user;
         running.merge(user, 1, FairQueue::sum);
-        ArrayDeque<Sequence> others = byUser.remove(user);
+        SequencedSet<Sequence> others = byUser.remove(user);
         if (others != null) {
             byUser.put(user, others); // The user moves behind those with the same count.
         }
@@ -110,18 +126,30 @@ final class FairQueue {
 
     /** Notes that a running sequence has ended. */
     void ended(Sequence sequence) {
-        requests.merge(sequence.user, -1, FairQueue::sum);
+        count(sequence.user, -1);
         running.merge(sequence.user, -1, FairQueue::sum);
     }
 
     void remove(Sequence sequence) {
-        ArrayDeque<Sequence> own = byUser.get(sequence.user);
+        SequencedSet<Sequence> own = byUser.get(sequence.user);
         if (again.remove(sequence) || own != null && own.remove(sequence)) {
             size--;
-            requests.merge(sequence.user, -1, FairQueue::sum);
+            contexts.remove(sequence.neededContext());
+            count(sequence.user, -1);
             if (own != null && own.isEmpty()) {
                 byUser.remove(sequence.user);
             }
+        }
+    }
+
+    private @Nullable Sequence firstAgain() {
+        return again.isEmpty() ? null : again.getFirst();
+    }
+
+    private void count(String user, int change) {
+        requestCounts.remove(requests.getOrDefault(user, 0));
+        if (requests.merge(user, change, FairQueue::sum) instanceof Integer now) {
+            requestCounts.add(now);
         }
     }
 

@@ -22,6 +22,7 @@ import shoal.codec.base.PictureSpan;
 import shoal.codec.base.TimeLeft;
 import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
+import shoal.codec.internal.Internal;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -379,8 +380,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private final Map<Long, Sequence> sequences = new HashMap<>();
     private final Map<Integer, MicroBatch> underWay = new LinkedHashMap<>();
 
-    /** The sequences that are too long for the present stages, and until when each waits for others. */
-    private final Map<Sequence, Long> outgrown = new LinkedHashMap<>();
+    private final OutgrownSequences outgrown;
+
     /** Effects for the stages. They go first, because the stages are waiting. */
     private final List<Effect> effects = new ArrayList<>();
 
@@ -412,6 +413,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     public Scheduler(long pipeline, Settings settings, Drafting drafting) {
         this.framing = new Framing(pipeline);
         this.settings = settings;
+        this.outgrown = new OutgrownSequences(settings.stall());
         this.admitted = new AdmittedSequences(settings.maxActive(), settings.maxKept());
         this.speculation = new Speculation(admitted, cost, drafting);
         this.batching = new Batching(admitted, cost, speculation);
@@ -525,12 +527,21 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** The most positions that a generation has, or will soon have. */
     public int neededContext() {
-        return sequences.values().stream()
-                .mapToInt(sequence -> sequence.size()
-                        + Math.min(
-                                MemoryAccount.USUAL_CONTEXT / 4, sequence.request.maxTokens() - sequence.generated()))
-                .max()
-                .orElse(0);
+        return admitted.active().stream()
+                .mapToInt(Sequence::neededContext)
+                .reduce(Math.max(admitted.queue.neededContext(), outgrown.neededContext()), Math::max);
+    }
+
+    /**
+     * The sessions that hold pages, in order of admission. They are few, however many wait.
+     *
+     * @hidden
+     */
+    @Internal
+    public List<Long> runningSessions() {
+        var sessions = new ArrayList<Long>(admitted.active().size());
+        admitted.active().forEach(sequence -> sessions.add(sequence.id()));
+        return sessions;
     }
 
     /** How long the slowest stage takes for so many tokens of a prompt; zero until that is measured. */
@@ -546,7 +557,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** What answers wait for though the stages stand, as a sentence without a full stop; empty if they do not. */
     public String awaited() {
-        if (!outgrown.isEmpty()) {
+        if (outgrown.size() > 0) {
             return "the machines hold a context of " + room()
                     + " tokens now, and a longer answer waits for more memory";
         }
@@ -693,9 +704,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         for (Sequence sequence : admitted.active()) {
             deadline = sequence.asideUntilNanos == 0 ? deadline : Math.min(deadline, sequence.asideUntilNanos);
         }
-        for (long untilNanos : outgrown.values()) {
-            deadline = Math.min(deadline, untilNanos);
-        }
+        deadline = Math.min(deadline, outgrown.deadlineNanos());
         return Math.min(deadline, speculation.wakeNanos());
     }
 
@@ -783,7 +792,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void advanced(long nowNanos) {
-        outgrown.replaceAll((_, _) -> nowNanos + settings.stall().toNanos());
+        outgrown.advanced(nowNanos);
         if (state != State.RUNNING) {
             computing(nowNanos);
         }
@@ -831,7 +840,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
         admitted.pool.setCapacity(ready.pages(), ready.traits().rooms());
 
-        for (Sequence sequence : List.copyOf(outgrown.keySet())) {
+        for (Sequence sequence : outgrown.all()) {
             if (sequence.size() <= room()) {
                 outgrown.remove(sequence);
                 admitted.queue.add(sequence);
@@ -879,11 +888,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         for (Sequence sequence : admitted.active()) {
             sequence.asideUntilNanos = nowNanos >= sequence.asideUntilNanos ? 0 : sequence.asideUntilNanos;
         }
-        new LinkedHashMap<>(outgrown).forEach((sequence, untilNanos) -> {
-            if (nowNanos >= untilNanos) {
-                giveUp(sequence);
-            }
-        });
+        while (outgrown.overdue(nowNanos) instanceof Sequence sequence) {
+            giveUp(sequence);
+        }
         Epoch now = epoch;
         if (state != State.RUNNING && nowNanos >= waitUntilNanos()) {
             String message = lost
@@ -1206,7 +1213,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         for (Sequence next = admitted.queue.peek(); next != null; next = admitted.queue.peek()) {
             if (next.hadMoreRoom && next.size() > room()) {
                 admitted.queue.remove(next);
-                outgrown.put(next, nowNanos + settings.stall().toNanos());
+                outgrown.add(next, nowNanos);
             } else if (next.hadMoreRoom || !refuseIfTooLong(next)) {
                 return;
             }

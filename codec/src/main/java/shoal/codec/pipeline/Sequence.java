@@ -346,4 +346,9 @@ final class Sequence {
     int lost() {
         return !isRefilled() ? computed - refilled : generated() > 0 ? size() - 1 - computed : 0;
     }
+
+    /** The positions that it has, or will soon have. They do not change while it waits. */
+    int neededContext() {
+        return size() + Math.min(MemoryAccount.USUAL_CONTEXT / 4, request.maxTokens() - generated());
+    }
 }

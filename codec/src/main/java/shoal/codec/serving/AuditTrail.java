@@ -27,6 +27,9 @@ import shoal.codec.wire.SamplingState;
 final class AuditTrail {
     /** What an audit has its engine do with the request. */
     interface Course {
+        /** Tells whether all tokens have passed, so that {@link AuditTrail#isDue} is worth asking. */
+        void mayFinish(RequestState row, boolean may);
+
         void promptRead(RequestState row, RequestEvent.PromptRead read);
 
         void release(RequestState row, ChosenToken token);
@@ -147,21 +150,21 @@ final class AuditTrail {
     void sampled(ChosenToken token) {
         sessionOrder = made.size() == sessionStart ? stages.order() : sessionOrder;
         made.add(new Made(token, stages.pipeline()));
-        checkpoints.feed(new Checkpoints.Input.Token(token.id()));
+        feed(new Checkpoints.Input.Token(token.id()));
         if (wanted > 0) {
             enough(wanted);
         }
     }
 
     void ended(Frame.StopReason reason) {
-        checkpoints.feed(new Checkpoints.Input.Ended(reason));
+        feed(new Checkpoints.Input.Ended(reason));
     }
 
     /** During a redo the client is ahead of the stages, which must catch up before they can sign. */
     void enough(int tokens) {
         wanted = tokens - given.size() > made.size() ? tokens : 0;
         if (wanted == 0) {
-            checkpoints.feed(new Checkpoints.Input.Enough(tokens - given.size()));
+            feed(new Checkpoints.Input.Enough(tokens - given.size()));
         }
     }
 
@@ -169,14 +172,14 @@ final class AuditTrail {
     void moved() {
         hasMoved = true;
         if (row.has(RequestFeature.AUDITS) && made.size() > sessionStart && !sessionOrder.equals(stages.order())) {
-            checkpoints.feed(new Checkpoints.Input.OtherBits());
+            feed(new Checkpoints.Input.OtherBits());
         }
     }
 
     /** @param node null for any */
     void invalidate(@Nullable NodeId node, String why) {
         if (node == null || hasMoved || row.through.runsOn(node) || stages.runOn(node)) {
-            checkpoints.feed(new Checkpoints.Input.Spoiled(why));
+            feed(new Checkpoints.Input.Spoiled(why));
         }
     }
 
@@ -187,8 +190,13 @@ final class AuditTrail {
 
     void finishIfDue() {
         if (isDue()) {
-            checkpoints.feed(new Checkpoints.Input.Tick());
+            feed(new Checkpoints.Input.Tick());
         }
+    }
+
+    private void feed(Checkpoints.Input input) {
+        checkpoints.feed(input);
+        course.mayFinish(row, checkpoints.deadlineNanos() == 0 && !row.isOver());
     }
 
     private void carryOut(Checkpoints.Effect effect) {
@@ -232,7 +240,7 @@ final class AuditTrail {
 
     private void check(Checkpoints.Effect.Check wish) {
         if (!row.has(RequestFeature.AUDITS)) {
-            checkpoints.feed(new Checkpoints.Input.Passed(wish.ticket(), 0));
+            feed(new Checkpoints.Input.Passed(wish.ticket(), 0));
             return;
         }
         List<ChosenToken> answer = answer().subList(0, given.size() + wish.count());
@@ -266,17 +274,17 @@ final class AuditTrail {
                 int length = check.tokens().size() - (check.checkpoint().endToken() ? 0 : 1);
                 testimonies.put(check.pipeline().epoch(), new Testimony(length, passed));
                 lastToken = passed.lastToken();
-                checkpoints.feed(new Checkpoints.Input.Passed(ticket, Math.max(0, passed.confirmed() + 1 - base())));
+                feed(new Checkpoints.Input.Passed(ticket, Math.max(0, passed.confirmed() + 1 - base())));
             }
             case CheckOutcome.Unclear(String why, List<NodeId> suspects) -> {
-                checkpoints.feed(new Checkpoints.Input.Unclear(ticket, why));
+                feed(new Checkpoints.Input.Unclear(ticket, why));
                 if (blames && session != check.session()) {
                     out.accept(new EngineEffect.Doubt(suspects, why));
                 }
             }
             case CheckOutcome.Spoiled(String why, List<NodeId> suspects) -> {
                 out.accept(new EngineEffect.Note(true, "an answer is redone: " + why));
-                checkpoints.feed(new Checkpoints.Input.Spoiled(why));
+                feed(new Checkpoints.Input.Spoiled(why));
                 if (blames) {
                     out.accept(new EngineEffect.Doubt(suspects, why));
                 }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -19,6 +20,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.internal.Internal;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Drafting;
 import shoal.codec.pipeline.EmbeddingQueue;
@@ -83,6 +85,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     /** The audited requests, by the sessions that are audited. */
     private final Map<Long, RequestState> byAudit = new LinkedHashMap<>();
+
+    /** The audited requests whose tokens have all passed. */
+    private final Set<RequestState> passed = new LinkedHashSet<>();
 
     private Provenance memory = Provenance.NONE;
     private Pace pace = new Pace();
@@ -149,11 +154,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return pipeline == number || pipeline == sharing.number();
     }
 
-    /** The prompts that are being read, the oldest first. */
+    /** The prompts that are being read, in the order in which they began. */
     public List<PromptProgress> prompts() {
         var all = new ArrayList<PromptProgress>();
-        for (RequestState row : requests.values()) {
-            if (scheduler.prompt(row.session) instanceof Scheduler.Prompt prompt) {
+        for (long session : scheduler.runningSessions()) {
+            if (scheduler.prompt(session) instanceof Scheduler.Prompt prompt
+                    && bySession.get(session) instanceof RequestState row) {
                 Set<NodeId> readers = sharing.readersOf(row.session).nodes();
                 int tokens = prompt.request().tokens().size();
                 all.add(new PromptProgress(
@@ -221,6 +227,16 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     /** As {@link Scheduler#awaited}. */
     String awaited() {
         return scheduler.awaited();
+    }
+
+    /**
+     * For queries. {@link #load} has it too, but counts the queue.
+     *
+     * @hidden
+     */
+    @Internal
+    public Scheduler scheduler() {
+        return scheduler;
     }
 
     /** How many requests run or wait. */
@@ -325,8 +341,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void followPrompts() {
-        for (RequestState row : bySession.values()) {
-            if (scheduler.prompt(row.session) instanceof Scheduler.Prompt prompt) {
+        for (long session : scheduler.runningSessions()) {
+            if (scheduler.prompt(session) instanceof Scheduler.Prompt prompt
+                    && bySession.get(session) instanceof RequestState row) {
                 row.pace.reached(prompt.computed(), sharing.readersOf(row.session), nowNanos);
                 if (row.keepsPrefix
                         && prompt.computed() - row.onDisk >= PrefixRestores.LEAST_GAIN
@@ -342,7 +359,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         if (closed) {
             return Long.MAX_VALUE;
         }
-        for (RequestState row : byAudit.values()) {
+        for (RequestState row : passed) {
             if (auditOf(row).isDue()) {
                 return nowNanos;
             }
@@ -355,7 +372,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void tick() {
-        eachAudit(AuditTrail::finishIfDue);
+        List.copyOf(passed).forEach(row -> with(row, _ -> auditOf(row).finishIfDue()));
         scheduling.tickIfDue(new Scheduler.Input.Tick());
         if (embedding != null) {
             embedding.tickIfDue(new EmbeddingQueue.Input.Tick());
@@ -618,12 +635,22 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void endAudit(RequestState row) {
+        passed.remove(row);
         if (row.audit != null && byAudit.remove(row.audit.session()) != null) {
             row.audit.end();
         }
     }
 
     private final class Audited implements AuditTrail.Course {
+        @Override
+        public void mayFinish(RequestState row, boolean may) {
+            if (may) {
+                passed.add(row);
+            } else {
+                passed.remove(row);
+            }
+        }
+
         @Override
         public void promptRead(RequestState row, RequestEvent.PromptRead read) {
             tell(row.id(), read);
@@ -860,7 +887,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                                 number,
                                 wish,
                                 row.request.prompt().size(),
-                                Set.copyOf(bySession.keySet()),
+                                Set.copyOf(scheduler.runningSessions()),
                                 Users.scope(row.request.user()))));
             case Scheduler.Effect.PromptRead(long session, int cached, var scores) ->
                 with(bySession.get(session), row -> {

@@ -50,7 +50,7 @@ record AuditCalls(Peers endpoint, CoordinatorDriver driver) {
         boolean recomputes = question instanceof AuditMessage.Recompute;
         Duration timeout = recomputes ? RECOMPUTING : ANSWER;
         if (driver.engine() instanceof Engine engine) {
-            Scheduler stages = engine.load().scheduler();
+            Scheduler stages = engine.scheduler();
             timeout = timeout.plus(stages.promptTime(recomputes ? stages.neededContext() : CHUNK)
                     .multipliedBy(PATIENCE));
         }

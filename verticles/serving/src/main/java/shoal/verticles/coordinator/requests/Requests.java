@@ -15,6 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.CommandException;
+import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.serving.Coordinator;
@@ -61,7 +62,13 @@ public final class Requests {
     /** By the ids of their jobs. */
     private final Map<String, Running> running = new HashMap<>();
 
+    /** The jobs that generate, by their requests. One timer serves them all, since most of a crowd has no progress to tell. */
+    private final Map<Long, Generating> generating = new HashMap<>();
+
+    private long progressTimer;
     private final UserTurns tokenizing = new UserTurns(1);
+
+    private record Generating(String job, long sinceNanos) {}
 
     /** @param response null for an embedding */
     private record Running(long request, @Nullable ResponseStream response) {}
@@ -235,13 +242,18 @@ public final class Requests {
         }
         long id = response.request();
         running.put(job.id(), new Running(id, response));
-        long words = vertx.setPeriodic(WORD_MILLIS, _ -> tellProgress(job, id));
+        generating.put(id, new Generating(job.id(), System.nanoTime()));
+        if (generating.size() == 1) {
+            progressTimer = vertx.setPeriodic(WORD_MILLIS, _ -> tellProgress());
+        }
         logMiss(job, prepared.prompt());
         engine.submit(
                 prepared.request(id, job, response.limit(maxTokens), images, progress), prepared.origin(job), event -> {
                     response.accept(event);
                     if (event instanceof RequestEvent.End) {
-                        vertx.cancelTimer(words);
+                        if (generating.remove(id) != null && generating.isEmpty()) {
+                            vertx.cancelTimer(progressTimer);
+                        }
                         running.remove(job.id());
                         if (held != null) {
                             held.release().run();
@@ -265,18 +277,20 @@ public final class Requests {
         return held.decoded().compose(_ -> admission);
     }
 
-    private void tellProgress(Local.StartGeneration job, long request) {
+    private void tellProgress() {
         if (driver.engine() instanceof Engine leading) {
-            leading.prompts().stream()
-                    .filter(prompt -> prompt.request() == request)
-                    .forEach(prompt ->
-                            bus.tell(Addresses.generation(job.id()), new Local.GenerationNews.Reading(prompt.text())));
+            for (PromptProgress prompt : leading.prompts()) {
+                if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos)
+                        && System.nanoTime() - sinceNanos >= WORD_MILLIS * 1_000_000) {
+                    bus.tell(Addresses.generation(job), new Local.GenerationNews.Reading(prompt.text()));
+                }
+            }
         }
     }
 
     private void logMiss(Local.StartGeneration job, List<Integer> prompt) {
         if (driver.engine() instanceof Engine leading
-                && leading.load().scheduler().divergence(job.user(), prompt) instanceof Scheduler.Divergence miss) {
+                && leading.scheduler().divergence(job.user(), prompt) instanceof Scheduler.Divergence miss) {
             Model model = driver.knownModel();
             vertx.executeBlocking(
                             () -> job.prompt() instanceof Local.Prompt.Chat chat
