@@ -47,6 +47,11 @@ public final class ApiException extends RuntimeException {
         return of(404, "not_found", message);
     }
 
+    /** 429: there is no room for it now. */
+    public static ApiException busy(String message) {
+        return of(429, "rate_limit_exceeded", message);
+    }
+
     /** 503: later it may work. */
     public static ApiException notReady(String message) {
         return of(503, "service_unavailable", message);

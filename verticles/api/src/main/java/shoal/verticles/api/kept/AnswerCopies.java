@@ -6,8 +6,10 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedSet;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +42,9 @@ final class AnswerCopies {
     /** So long after an answer's end, holders are still tried. Before it no message has a deadline, since a question may have 32 MiB. */
     private static final long LINGER_NANOS = Duration.ofSeconds(30).toNanos();
 
+    /** So many finished answers go to a returning holder at a time. A day's would take all streams of its connection. */
+    private static final int RESENT_AT_ONCE = 32;
+
     /** What another machine has of an answer. */
     record Standing(NodeId machine, JsonNode json) {
         boolean is(String flag) {
@@ -51,6 +56,8 @@ final class AnswerCopies {
     private final String cluster;
     private final AnswerShelf shelf;
     private final Consumer<KeptAnswer> takeOver;
+    private final SequencedSet<KeptAnswer> toResend = new LinkedHashSet<>();
+    private int resending;
 
     AnswerCopies(Peers peers, String cluster, AnswerShelf shelf, Consumer<KeptAnswer> takeOver) {
         this.peers = peers;
@@ -63,9 +70,25 @@ final class AnswerCopies {
     void followHolders() {
         peers.onPeer(peer -> {
             if (isHolder(peer)) {
-                shelf.all().stream().filter(each -> each.transcript().isWhole()).forEach(this::spread);
+                shelf.all().stream().filter(each -> each.transcript().isWhole()).forEach(toResend::add);
+                resend();
             }
         });
+    }
+
+    private void resend() {
+        while (resending < RESENT_AT_ONCE && !toResend.isEmpty()) {
+            KeptAnswer answer = toResend.removeLast();
+            if (answer.transcript().isWhole()) {
+                resending++;
+                var spreading = new Spreading(answer);
+                spreading.onEnd = () -> peers.vertx().runOnContext(_ -> {
+                    resending--;
+                    resend();
+                });
+                spreading.round();
+            }
+        }
     }
 
     private boolean isHolder(PeerConnection peer) {
@@ -206,6 +229,7 @@ final class AnswerCopies {
         private final Transcript transcript;
         private final Map<NodeId, Holder> holders = new HashMap<>();
         private final long begunNanos = System.nanoTime();
+        private Runnable onEnd = () -> {};
 
         Spreading(KeptAnswer answer) {
             this.answer = answer;
@@ -238,6 +262,7 @@ final class AnswerCopies {
                     peers.vertx().setTimer(PUSH_MILLIS, _ -> round());
                 } else {
                     holders.values().forEach(each -> each.givenUp.tryComplete());
+                    onEnd.run();
                 }
             });
         }

@@ -1,13 +1,15 @@
 package shoal.verticles.api.kept;
 
 import java.time.Duration;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
+import java.util.SequencedSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
@@ -25,6 +27,27 @@ final class AnswerShelf {
 
     private final long capacity;
     private final Map<String, KeptAnswer> answers = new LinkedHashMap<>();
+    private final Map<KeptAnswer, Counted> counted = new HashMap<>();
+    private final Map<String, Share> shares = new HashMap<>();
+    private long bytes;
+    private long runningBytes;
+
+    /** Answers of one user in one state, the oldest first. */
+    private static final class Pile {
+        final SequencedSet<KeptAnswer> answers = new LinkedHashSet<>();
+        long bytes;
+    }
+
+    /** One user's answers, in the order in which they make room. */
+    private record Share(Pile fetched, Pile finished, Pile running) {
+        Stream<KeptAnswer> oldest() {
+            return Stream.of(fetched, finished, running)
+                    .filter(pile -> !pile.answers.isEmpty())
+                    .map(pile -> pile.answers.getFirst());
+        }
+    }
+
+    private record Counted(Pile pile, long bytes, boolean runs) {}
 
     AnswerShelf(long capacity) {
         this.capacity = capacity;
@@ -35,33 +58,34 @@ final class AnswerShelf {
         return answers.get(id) instanceof KeptAnswer kept && Users.mayRead(user, kept.user) ? kept : null;
     }
 
+    @Nullable AnswerWriter writerOf(String id) {
+        return answers.get(id) instanceof KeptAnswer kept ? kept.writer : null;
+    }
+
     List<KeptAnswer> all() {
         return List.copyOf(answers.values());
     }
 
     /** @throws ApiException if running answers leave no room */
     KeptAnswer add(KeptAnswer answer) {
-        List<KeptAnswer> running =
-                answers.values().stream().filter(each -> !each.isOver()).toList();
         if (answers.containsKey(answer.id)) {
             throw ApiException.refused("that id is taken. Draw another at random");
         }
         if (!answer.isOver()
-                && (running.stream()
-                                        .filter(each -> each.user.equals(answer.user))
-                                        .count()
-                                >= MAX_RUNNING
-                        || size(running) + answer.transcript().sizeBytes() > RUNNING_SHARE * capacity)) {
-            throw ApiException.of(
-                    429, "rate_limit_exceeded", "too many answers are being written. Wait for one, or stop one");
+                && (shares.get(answer.user) instanceof Share own && own.running.answers.size() >= MAX_RUNNING
+                        || runningBytes + answer.transcript().sizeBytes() > RUNNING_SHARE * capacity)) {
+            throw ApiException.busy("too many answers are being written. Wait for one, or stop one");
         }
         answers.put(answer.id, answer);
-        tidy(System.nanoTime());
+        answer.onGrowth = () -> count(answer);
+        count(answer);
+        makeRoom();
         return answer;
     }
 
     void remove(KeptAnswer answer) {
         answers.remove(answer.id, answer);
+        count(answer);
         answer.yieldTo(new Transcript());
     }
 
@@ -69,23 +93,48 @@ final class AnswerShelf {
         return answer.equals(answers.get(answer.id));
     }
 
-    /** Beyond the budget, the user who holds most loses the oldest answer: a fetched one, else a finished one, else one that runs. */
+    /** Drops what has expired, and what has outgrown the budget. */
     void tidy(long nowNanos) {
-        answers.values().removeIf(each -> each.isOver() && nowNanos - each.newsNanos > KEPT.toNanos());
-        while (size(answers.values()) > capacity) {
-            List<KeptAnswer> over =
-                    answers.values().stream().filter(KeptAnswer::isOver).toList();
-            List<KeptAnswer> fullest = Collections.max(
-                    (over.isEmpty() ? all() : over)
-                            .stream()
-                                    .collect(Collectors.groupingBy(each -> each.user))
-                                    .values(),
-                    Comparator.comparingLong(AnswerShelf::size));
-            remove(fullest.stream().filter(KeptAnswer::isStopped).findFirst().orElse(fullest.getFirst()));
+        all().stream()
+                .filter(each -> each.isOver() && nowNanos - each.newsNanos > KEPT.toNanos())
+                .forEach(this::remove);
+        makeRoom();
+    }
+
+    /** Beyond the budget, the user who holds most loses the oldest answer: a fetched one, else a finished one, else one that runs. */
+    private void makeRoom() {
+        while (bytes > capacity) {
+            Share fullest = Collections.max(
+                    shares.values(),
+                    Comparator.comparingLong((Share each) -> each.fetched.bytes + each.finished.bytes)
+                            .thenComparingLong(each -> each.running.bytes));
+            remove(fullest.oldest().findFirst().orElseThrow());
         }
     }
 
-    private static long size(Collection<KeptAnswer> some) {
-        return some.stream().mapToLong(each -> each.transcript().sizeBytes()).sum();
+    /** Brings the sums up to date with one answer, so that a new one need not walk through a day's. */
+    private void count(KeptAnswer answer) {
+        Share share = shares.computeIfAbsent(answer.user, _ -> new Share(new Pile(), new Pile(), new Pile()));
+        Pile pile = answer.isStopped() ? share.fetched : answer.isOver() ? share.finished : share.running;
+        if (counted.remove(answer) instanceof Counted before) {
+            sum(before, -1);
+            if (before.pile != pile || !holds(answer)) {
+                before.pile.answers.remove(answer);
+            }
+        }
+        if (holds(answer)) {
+            var now = new Counted(pile, answer.transcript().sizeBytes(), pile == share.running);
+            counted.put(answer, now);
+            pile.answers.add(answer);
+            sum(now, 1);
+        } else if (share.oldest().findAny().isEmpty()) {
+            shares.remove(answer.user);
+        }
+    }
+
+    private void sum(Counted answer, int sign) {
+        answer.pile.bytes += sign * answer.bytes;
+        bytes += sign * answer.bytes;
+        runningBytes += answer.runs ? sign * answer.bytes : 0;
     }
 }

@@ -27,7 +27,7 @@ final class AnswerWriter implements OnBehalf {
     /** For a chat, and for a text. */
     static final List<String> PATHS = List.of("/v1/chat/completions", "/v1/completions");
 
-    /** Has the {@link #secret}. */
+    /** Has the answer's id, a space, and the {@link #secret}. */
     static final String HEADER = "Shoal-On-Behalf";
 
     /** A swarm that has just lost a machine refuses for a while. */
@@ -77,7 +77,7 @@ final class AnswerWriter implements OnBehalf {
                     request = open.exceptionHandler(_ -> {});
                     return isCancelled
                             ? open.reset()
-                            : open.putHeader(HEADER, secret)
+                            : open.putHeader(HEADER, answer.id + " " + secret)
                                     .send(Buffer.buffer(transcript.question()))
                                     .compose(response -> {
                                         RecordParser lines =

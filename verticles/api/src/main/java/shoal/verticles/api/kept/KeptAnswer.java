@@ -22,6 +22,9 @@ final class KeptAnswer {
     /** Null for a copy, and once the answer has ended. */
     @Nullable AnswerWriter writer;
 
+    /** Tells the shelf that its size or its state has changed. */
+    Runnable onGrowth = () -> {};
+
     /** When it last grew, or its writer last spoke. */
     long newsNanos = System.nanoTime();
 
@@ -86,6 +89,7 @@ final class KeptAnswer {
     }
 
     void grew() {
+        onGrowth.run();
         newsNanos = System.nanoTime();
         awaited = "";
         tell();

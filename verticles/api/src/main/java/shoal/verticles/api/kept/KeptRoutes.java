@@ -13,7 +13,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.MalformedException;
@@ -98,13 +97,15 @@ public final class KeptRoutes {
     }
 
     private void recogniseWriter(RoutingContext request) {
-        if (request.request().getHeader(AnswerWriter.HEADER) instanceof String secret) {
-            AnswerWriter writer = shelf.all().stream()
-                    .flatMap(each -> Stream.ofNullable(each.writer))
-                    .filter(each -> MessageDigest.isEqual(
-                            each.secret.getBytes(StandardCharsets.UTF_8), secret.getBytes(StandardCharsets.UTF_8)))
-                    .findFirst()
-                    .orElseThrow(KeptRoutes::unknown);
+        if (request.request().getHeader(AnswerWriter.HEADER) instanceof String header) {
+            String[] words = header.split(" ", 2);
+            if (words.length < 2
+                    || !(shelf.writerOf(words[0]) instanceof AnswerWriter writer)
+                    || !MessageDigest.isEqual(
+                            writer.secret.getBytes(StandardCharsets.UTF_8),
+                            words[1].getBytes(StandardCharsets.UTF_8))) {
+                throw unknown();
+            }
             writer.mark(request);
             if (person(writer.user()) instanceof Person person) {
                 Keys.actAs(request, person);

@@ -2,6 +2,7 @@ package shoal.verticles.api.kept;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
@@ -16,9 +17,11 @@ final class AnswerShelfTest {
     }
 
     private void finish(String id, String user, int letters) {
-        Transcript text = begin(id, user, 0).transcript();
+        KeptAnswer answer = begin(id, user, 0);
+        Transcript text = answer.transcript();
         text.content.repeat('a', letters);
         text.end("{}", true);
+        answer.grew();
     }
 
     private List<String> keptAfter(Duration time) {
@@ -51,5 +54,19 @@ final class AnswerShelfTest {
         assertThrows(ApiException.class, () -> begin("large", "ben", 70_000));
         begin("small", "ben", 0);
         assertEquals(AnswerShelf.MAX_RUNNING + 1, keptAfter(Duration.ZERO).size());
+    }
+
+    @Test
+    void answersThatEndGiveTheirPlacesBack() {
+        finish("awaited", "ann", 1_000);
+        for (int i = 0; i < 4_000; i++) {
+            begin("a" + i, "ann", 30_000).stop();
+        }
+        List<String> kept = keptAfter(Duration.ZERO);
+        assertEquals(List.of("awaited", "a3999"), List.of(kept.getFirst(), kept.getLast()));
+        assertTrue(shelf.all().stream()
+                        .mapToLong(each -> each.transcript().sizeBytes())
+                        .sum()
+                <= 100_000);
     }
 }
