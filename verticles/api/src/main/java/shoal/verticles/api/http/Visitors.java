@@ -8,16 +8,22 @@ import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.function.IntPredicate;
 import shoal.verticles.torrent.tcp.Hangup;
+import shoal.verticles.torrent.tcp.StalledClient;
 
-/** Holds the connections that have shown no key to one budget, on all of a process's listeners. One event loop. */
+/** Holds the connections that have shown no key to a budget, on all of a process's listeners. One event loop. */
 public final class Visitors {
-    /** A browser opens six. A newcomer displaces the oldest one of the address that has the most. */
+    /** Of those that have asked for something without a key. A browser opens six. */
     public static final int MAX_CONNECTIONS = 256;
+
+    /** Of those that have asked nothing yet. An indexer may open a full queue's connections before its first request. */
+    static final int MAX_SILENT = 8192;
 
     /** For a whole request, and for each part of its answer. */
     public static final Duration PATIENCE = Duration.ofSeconds(30);
@@ -25,8 +31,49 @@ public final class Visitors {
     private final Vertx vertx;
     private final Duration patience;
 
-    /** Each one's timer. The one that has advanced last comes last. */
-    private final Map<HttpConnection, Long> all = new LinkedHashMap<>();
+    private final Pool asking = new Pool(count -> count <= MAX_CONNECTIONS);
+
+    /** Strangers leave half of the open files to those who have a key. */
+    private final Pool silent =
+            new Pool(count -> count <= MAX_CONNECTIONS || count <= MAX_SILENT && OpenFiles.allow(2 * count));
+
+    /** When it is full, a newcomer displaces the oldest connection of the address that has the most. */
+    private final class Pool {
+        private final IntPredicate hasRoomFor;
+
+        /** Each connection's timer. The one that has advanced last comes last. */
+        private final Map<String, SequencedMap<HttpConnection, Long>> byAddress = new HashMap<>();
+
+        private final Map<HttpConnection, String> addresses = new HashMap<>();
+
+        Pool(IntPredicate hasRoomFor) {
+            this.hasRoomFor = hasRoomFor;
+        }
+
+        void add(HttpConnection connection) {
+            if (!hasRoomFor.test(addresses.size() + 1)) {
+                end(Collections.max(byAddress.values(), Comparator.comparingInt(Map::size))
+                        .firstEntry()
+                        .getKey());
+            }
+            String address = connection.remoteAddress() == null
+                    ? ""
+                    : String.valueOf(connection.remoteAddress().hostAddress());
+            addresses.put(connection, address);
+            byAddress
+                    .computeIfAbsent(address, _ -> new LinkedHashMap<>())
+                    .put(connection, vertx.setTimer(patience.toMillis(), _ -> end(connection)));
+        }
+
+        boolean remove(HttpConnection connection) {
+            String address = addresses.remove(connection);
+            byAddress.computeIfPresent(address, (_, own) -> {
+                vertx.cancelTimer(Objects.requireNonNull(own.remove(connection)));
+                return own.isEmpty() ? null : own;
+            });
+            return address != null;
+        }
+    }
 
     public Visitors(Vertx vertx, Duration patience) {
         this.vertx = vertx;
@@ -40,25 +87,16 @@ public final class Visitors {
     }
 
     private void arrived(HttpConnection connection) {
-        if (all.size() >= MAX_CONNECTIONS) {
-            Map<String, List<HttpConnection>> byAddress = all.keySet().stream()
-                    .collect(Collectors.groupingBy(
-                            each -> String.valueOf(each.remoteAddress().hostAddress())));
-            end(Collections.max(byAddress.values(), Comparator.comparingInt(List::size))
-                    .getFirst());
-        }
         connection.closeHandler(_ -> release(connection));
-        await(connection);
-    }
-
-    private void await(HttpConnection connection) {
-        all.put(connection, vertx.setTimer(patience.toMillis(), _ -> end(connection)));
+        StalledClient.watch(connection, patience);
+        silent.add(connection);
     }
 
     /** The first handler of each request. Answers that a visitor asks for and never reads would pile up. */
     public void check(RoutingContext request) {
         HttpConnection connection = request.request().connection();
-        if (all.containsKey(connection) && request.response().writeQueueFull()) {
+        StalledClient.expect(request.request());
+        if (asking.addresses.containsKey(connection) && request.response().writeQueueFull()) {
             end(connection);
         } else {
             advanced(connection);
@@ -68,13 +106,13 @@ public final class Visitors {
 
     public void advanced(HttpConnection connection) {
         if (release(connection)) {
-            await(connection);
+            asking.add(connection);
         }
     }
 
     /** Takes it out of the budget, and returns whether it was in. */
     boolean release(HttpConnection connection) {
-        return all.remove(connection) instanceof Long timer && vertx.cancelTimer(timer);
+        return silent.remove(connection) || asking.remove(connection);
     }
 
     private void end(HttpConnection connection) {

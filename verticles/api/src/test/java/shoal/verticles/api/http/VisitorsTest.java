@@ -9,6 +9,10 @@ import io.vertx.core.http.HttpServerOptions;
 import io.vertx.ext.web.Router;
 import java.io.IOException;
 import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,6 +28,7 @@ final class VisitorsTest {
     private final Semaphore closed = new Semaphore(0);
     private final Vertx vertx = Vertx.vertx();
     private int port;
+    private boolean speaksHttp2;
 
     private void serve(Duration patience) {
         var visitors = new Visitors(vertx, patience);
@@ -33,12 +38,21 @@ final class VisitorsTest {
             visitors.release(request.request().connection());
             request.end();
         });
+        router.route("/key/*").handler(request -> {
+            visitors.release(request.request().connection());
+            request.response().closeHandler(_ -> closed.release());
+            if (request.normalizedPath().endsWith("large")) {
+                request.request().connection().closeHandler(_ -> closed.release());
+                request.response().closeHandler(null).end(Buffer.buffer(new byte[32 << 20]));
+            }
+        });
+        router.get("/open").handler(request -> request.end());
         router.get("/large")
                 .handler(request -> request.response()
                         .closeHandler(_ -> closed.release())
                         .setChunked(true)
                         .write(Buffer.buffer(new byte[32 << 20])));
-        port = visitors.server(new HttpServerOptions(), false)
+        port = visitors.server(new HttpServerOptions(), speaksHttp2)
                 .requestHandler(router)
                 .listen(0, "127.0.0.1")
                 .await()
@@ -70,9 +84,9 @@ final class VisitorsTest {
     void aCrowdDisplacesItsOldestAndNobodyWithAKey() throws IOException {
         serve(Duration.ofHours(1));
         Socket known = get(connect(), "/key");
-        Socket oldest = connect();
+        Socket oldest = get(connect(), "/open");
         for (int i = 0; i < Visitors.MAX_CONNECTIONS; i++) {
-            connect();
+            get(connect(), "/open");
         }
         assertEquals(-1, oldest.getInputStream().read());
         get(known, "/key");
@@ -86,5 +100,40 @@ final class VisitorsTest {
         get(connect(), "/large");
         closed.acquire();
         assertEquals(-1, silent.getInputStream().read());
+    }
+
+    @Test
+    void aClientMayOpenAllItsConnectionsBeforeItShowsItsKey() throws IOException {
+        serve(Duration.ofHours(1));
+        for (int i = 0; i < Visitors.MAX_CONNECTIONS + 50; i++) {
+            connect();
+        }
+        for (Socket each : sockets.reversed()) {
+            get(each, "/key");
+        }
+    }
+
+    @Test
+    void aClientWithAKeyEndsIfItStopsReadingOrSendingButNotIfItRests() throws Exception {
+        speaksHttp2 = true;
+        serve(Duration.ofSeconds(1));
+        Socket resting = get(connect(), "/key");
+        get(connect(), "/key/large");
+        connect()
+                .getOutputStream()
+                .write("POST /key/upload HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nhalf"
+                        .getBytes(StandardCharsets.US_ASCII));
+        HttpClient http2 = HttpClient.newHttpClient();
+        try {
+            var unread = http2.send(
+                    HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/key/large"))
+                            .build(),
+                    HttpResponse.BodyHandlers.ofInputStream());
+            assertEquals(HttpClient.Version.HTTP_2, unread.version());
+            closed.acquire(3);
+        } finally {
+            http2.shutdownNow();
+        }
+        get(resting, "/key");
     }
 }
