@@ -31,6 +31,7 @@ import shoal.verticles.api.http.Failures;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Keys;
+import shoal.verticles.api.http.RequestBudget;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.api.http.Visitors;
@@ -52,6 +53,7 @@ import shoal.verticles.api.routing.OwnCoordinator;
 import shoal.verticles.api.routing.Pictures;
 import shoal.verticles.api.routing.ProxyClient;
 import shoal.verticles.api.routing.ProxyServer;
+import shoal.verticles.api.routing.RequestQueues;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
@@ -76,6 +78,7 @@ public final class ApiVerticle extends VerticleBase {
     private ServerKeys serverKeys;
     private Entrance entrance;
     private Supplier<Profile> coordinating;
+    private Supplier<Profile.Coordinator> queueing;
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
     private boolean hasRoster;
@@ -109,6 +112,7 @@ public final class ApiVerticle extends VerticleBase {
         serverKeys = new ServerKeys(settings);
         entrance = new Entrance(endpoint, bus, profile, serverKeys, null);
         coordinating = () -> profile;
+        queueing = profile::coordinator;
     }
 
     /**
@@ -140,7 +144,8 @@ public final class ApiVerticle extends VerticleBase {
     }
 
     /** Makes it the server of a swarm with invitations, people and a list of models. Call it after {@link #inMachine}. */
-    public ApiVerticle withRoster(Entrance.Machine machine) {
+    public ApiVerticle withRoster(Entrance.Machine machine, Supplier<Profile.Coordinator> swarmSettings) {
+        queueing = swarmSettings;
         hasRoster = true;
         listed = () -> machine.book().models().list();
         entrance = new Entrance(endpoint, bus, profile, serverKeys, machine);
@@ -223,7 +228,8 @@ public final class ApiVerticle extends VerticleBase {
                 proxy,
                 own,
                 new OnDemand(bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
-                new Meter(people));
+                new Meter(people),
+                new RequestQueues(vertx, queueing, pictures::user, metrics));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
         var kept = new KeptRoutes(endpoint, profile.cluster().name(), inner, models, bodies, people);
         atStop.add(kept::close);
@@ -255,7 +261,10 @@ public final class ApiVerticle extends VerticleBase {
         }
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodies::requireType);
+        var budget = new RequestBudget(pictures::user);
+        router.post().handler(budget::reserve);
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_IMAGES));
+        router.post().handler(budget::settle);
 
         kept.mount(router, keepAlive);
         new OpenAiRoutes(models, generator).mount(router);

@@ -183,12 +183,14 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         node.deploy(new LoadingVerticle(starting, book, this::coordination));
         if (server != null) {
             node.deploy(new ForecastVerticle(node.peers(), node.bus(), book, this::coordination));
-            server.withRoster(new Entrance.Machine(
-                    book,
-                    () -> InetAddress.getByName(
-                            chosen.quic().isLoopback()
-                                    ? OwnAddresses.ofMachine()
-                                    : new OwnAddresses(starting.profile()).local())));
+            server.withRoster(
+                    new Entrance.Machine(
+                            book,
+                            () -> InetAddress.getByName(
+                                    chosen.quic().isLoopback()
+                                            ? OwnAddresses.ofMachine()
+                                            : new OwnAddresses(starting.profile()).local())),
+                    new SwarmSettings(() -> book.roster().charter(), machine().profile()));
         }
     }
 

@@ -121,7 +121,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
 
     private static ApiException explain(Local.GenerationNews.Broken broken) {
         return switch (broken.code()) {
-            case BUSY -> ApiException.of(429, "rate_limit_exceeded", broken.message());
+            case BUSY -> ApiException.busy(broken.message());
             case LOST, NOT_READY -> ApiException.notReady(broken.message());
             case CONTEXT, CANCELLED -> ApiException.refused(broken.message());
             default -> ApiException.of(500, "server_error", broken.message());

@@ -19,6 +19,7 @@ import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.Warnings;
 import shoal.verticles.api.routing.Pictures;
+import shoal.verticles.api.routing.RequestQueues;
 import shoal.verticles.bus.Local;
 import shoal.verticles.document.Document;
 import shoal.verticles.document.DocumentFault;
@@ -65,12 +66,14 @@ public final class Documents {
     private final Vertx vertx;
     private final JsonBodies bodies;
     private final Pictures pictures;
+    private final RequestQueues queues;
     private final WorkerExecutor readers;
     private final UserTurns turns = new UserTurns(1);
     private final LinkedHashMap<Key, Document> kept = new LinkedHashMap<>(16, 0.75f, true);
     private long keptChars;
 
-    Documents(Vertx vertx, JsonBodies bodies, Pictures pictures) {
+    Documents(Vertx vertx, JsonBodies bodies, Pictures pictures, RequestQueues queues) {
+        this.queues = queues;
         this.vertx = vertx;
         this.bodies = bodies;
         this.pictures = pictures;
@@ -79,7 +82,8 @@ public final class Documents {
 
     /** Answers {@code POST /v1/shoal/documents}. */
     public void answer(RoutingContext request) {
-        bodies.read(request)
+        queues.turn(request, RequestQueues.Work.DOCUMENTS, "", 1)
+                .compose(_ -> bodies.read(request))
                 .compose(body -> {
                     String given = body.hasNonNull("name")
                             ? Fields.text(body, "", "name").strip()

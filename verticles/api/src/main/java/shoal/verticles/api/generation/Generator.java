@@ -49,7 +49,7 @@ public final class Generator {
 
         this.bodies = bodies;
         this.models = models;
-        documents = new Documents(vertx, bodies, models.pictures());
+        documents = new Documents(vertx, bodies, models.pictures(), models.queues());
     }
 
     public Documents documents() {

@@ -4,7 +4,9 @@ import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedSet;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 
@@ -21,6 +23,7 @@ final class KeptStreams {
 
     private final Vertx vertx;
     private final Map<String, Kept> streams = new LinkedHashMap<>();
+    private final SequencedSet<String> over = new LinkedHashSet<>();
 
     private static final class Kept {
         private final String user;
@@ -50,6 +53,7 @@ final class KeptStreams {
     }
 
     void forget(String id) {
+        over.remove(id);
         Kept kept = streams.remove(id);
         if (kept != null) {
             vertx.cancelTimer(kept.timer);
@@ -63,14 +67,10 @@ final class KeptStreams {
             return;
         }
         vertx.cancelTimer(kept.timer);
-        kept.timer = vertx.setTimer(KEEP_MILLIS, _ -> streams.remove(id));
-        long over = streams.values().stream().filter(each -> each.log.isOver()).count();
-        if (over > MAX_OVER) {
-            streams.entrySet().stream()
-                    .filter(each -> each.getValue().log.isOver())
-                    .map(Map.Entry::getKey)
-                    .findFirst()
-                    .ifPresent(this::forget);
+        kept.timer = vertx.setTimer(KEEP_MILLIS, _ -> forget(id));
+        over.add(id);
+        if (over.size() > MAX_OVER) {
+            forget(over.getFirst());
         }
     }
 

@@ -189,7 +189,7 @@ final class Run {
             case Local.BadRequest(String why) -> ApiException.refused(why);
             case Local.GenerationNews.Broken(ErrorCode code, String why) ->
                 switch (code) {
-                    case BUSY -> ApiException.of(429, "rate_limit_exceeded", why);
+                    case BUSY -> ApiException.busy(why);
                     case UNSUPPORTED -> ApiException.refused(why); // Clients would repeat a request after a 502.
                     case NOT_READY ->
                         ApiException.notReady(shared.models().pictures().spell(why));

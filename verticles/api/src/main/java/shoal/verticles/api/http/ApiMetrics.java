@@ -7,6 +7,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /** Counts and times requests and answers. */
@@ -52,6 +53,12 @@ public final class ApiMetrics {
         return Counter.builder("shoal.requests")
                 .description("HTTP requests for a model, and failed requests of any kind")
                 .tag("status", String.valueOf(status))
+                .register(registry);
+    }
+
+    public void countWaiting(Supplier<Number> requests) {
+        Gauge.builder("shoal.requests.waiting", requests)
+                .description("Requests that wait at this machine, before a coordinator gets them")
                 .register(registry);
     }
 

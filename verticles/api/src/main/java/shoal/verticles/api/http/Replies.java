@@ -11,6 +11,9 @@ import tools.jackson.databind.node.ObjectNode;
 public final class Replies {
     private static final String EVENTS = "text/event-stream";
 
+    /** Nobody knows when room will come. This is long enough that refused clients cost little. */
+    private static final String RETRY_SECONDS = "2";
+
     private Replies() {}
 
     public static ObjectNode object() {
@@ -48,10 +51,31 @@ public final class Replies {
         response.write(": " + text.replaceAll("\\R", " ") + "\n");
     }
 
+    /** As {@link #pad} for a client that expects JSON lines, and fails on an empty one. */
+    public static void padLine(RoutingContext request) {
+        HttpServerResponse response = request.response();
+        if (!response.headWritten()) {
+            response.setChunked(true)
+                    .putHeader("Content-Type", "application/x-ndjson")
+                    .putHeader("Cache-Control", "no-cache");
+        }
+        response.write(" ");
+    }
+
     /** Sends a result when it is there, and pads the answer while the client waits. */
     public static Future<?> writeLater(RoutingContext request, Future<ObjectNode> result) {
         var keepAlive = new KeepAlive(request.vertx(), KeepAlive.INTERVAL, () -> pad(request));
         return result.andThen(_ -> keepAlive.stop()).onSuccess(json -> write(request, 200, json));
+    }
+
+    /** A refusal that may pass tells the client when to ask again. */
+    public static HttpServerResponse setStatus(HttpServerResponse response, int status) {
+        if ((status == 429 || status == 503)
+                && !response.headers().contains("Retry-After")
+                && !response.headers().contains("X-Should-Retry", "false", true)) {
+            response.putHeader("Retry-After", RETRY_SECONDS);
+        }
+        return response.setStatusCode(status);
     }
 
     private static boolean open(HttpServerResponse response, int status) {
@@ -59,7 +83,7 @@ public final class Replies {
             return false;
         }
         if (!response.headWritten()) {
-            response.setStatusCode(status).putHeader("Content-Type", "application/json");
+            setStatus(response, status).putHeader("Content-Type", "application/json");
         }
         return true;
     }

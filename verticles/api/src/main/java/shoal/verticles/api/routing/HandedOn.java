@@ -9,6 +9,7 @@ import java.util.function.IntPredicate;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Replies;
 import shoal.verticles.peer.FrameStream;
 
 /** One request that another coordinator answers. */
@@ -81,7 +82,7 @@ final class HandedOn {
                     return;
                 }
                 if (!response.headWritten()) {
-                    response.setStatusCode(status).setChunked(true);
+                    Replies.setStatus(response, status).setChunked(true);
                     if (!type.isEmpty()) {
                         response.putHeader("Content-Type", type);
                     }

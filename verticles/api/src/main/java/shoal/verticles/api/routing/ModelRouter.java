@@ -19,6 +19,7 @@ import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -39,6 +40,7 @@ public final class ModelRouter {
     private final OwnCoordinator own;
     private final OnDemand demand;
     private final Meter meter;
+    private final RequestQueues queues;
 
     /** Answers a request for a model. A failure, thrown or returned, is sent to the client. */
     @FunctionalInterface
@@ -47,7 +49,14 @@ public final class ModelRouter {
     }
 
     public ModelRouter(
-            JsonBodies bodies, Pictures pictures, ProxyClient proxy, OwnCoordinator own, OnDemand demand, Meter meter) {
+            JsonBodies bodies,
+            Pictures pictures,
+            ProxyClient proxy,
+            OwnCoordinator own,
+            OnDemand demand,
+            Meter meter,
+            RequestQueues queues) {
+        this.queues = queues;
         this.meter = meter;
         this.bodies = bodies;
         this.pictures = pictures;
@@ -66,6 +75,10 @@ public final class ModelRouter {
 
     public OwnCoordinator here() {
         return own;
+    }
+
+    public RequestQueues queues() {
+        return queues;
     }
 
     public OnDemand demand() {
@@ -142,7 +155,24 @@ public final class ModelRouter {
             meter.requireTokens(request);
         }
         return pictures.find(request, body.path("model").asString(""), meansDefault)
-                .compose(model -> new Dispatch(request, body, route).admit(model, isJob));
+                .compose(model -> turn(request, body, model, isJob)
+                        .compose(_ -> new Dispatch(request, body, route).admit(model, isJob)));
+    }
+
+    /** A request that is handed on, or taken over, has had its turn at another machine. */
+    private Future<Void> turn(RoutingContext request, ObjectNode body, ModelCard model, boolean isJob) {
+        if (pictures.isForwarded(request) || OnBehalf.of(request) instanceof OnBehalf absent && absent.isTakenOver()) {
+            return Future.succeededFuture();
+        }
+        JsonNode prompts = body.path("prompt");
+        int jobs =
+                body.path("n").asInt(1) * (prompts.isArray() && !prompts.path(0).isNumber() ? prompts.size() : 1);
+        return demand.keepWaiting(
+                request,
+                body,
+                model,
+                queues.turn(
+                        request, isJob ? RequestQueues.Work.JOBS : RequestQueues.Work.QUESTIONS, model.file(), jobs));
     }
 
     /** One request on its way to a coordinator. */

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
@@ -45,15 +46,21 @@ public final class OnDemand {
     private int keepAliveSeconds;
     private boolean isSet;
     private final Map<Long, Waiter> waiting = new HashMap<>();
+
+    /** Why each model's requests wait for their admission, while they do. The queue behind them is told the same. */
+    private final Map<String, String> reasons = new HashMap<>();
+
     private long requests;
 
     private static final class Waiter {
         final Promise<Optional<NodeId>> admitted = Promise.promise();
         final Promise<String> refusal = Promise.promise();
         final UnaryOperator<String> spell;
+        final String file;
         String why = "";
 
-        Waiter(UnaryOperator<String> spell) {
+        Waiter(String file, UnaryOperator<String> spell) {
+            this.file = file;
             this.spell = spell;
         }
     }
@@ -88,7 +95,7 @@ public final class OnDemand {
                 model.file(),
                 keepMillis(request, body, isKept),
                 conversation(body, Keys.personOf(request)));
-        var waiter = new Waiter(spell);
+        var waiter = new Waiter(model.file(), spell);
         if (request.get(HOLD) instanceof Long earlier) {
             bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(earlier));
         }
@@ -96,19 +103,7 @@ public final class OnDemand {
         if (request.response().closed()) {
             return waiter.admitted.future();
         }
-        boolean isOllamas = request.normalizedPath().startsWith("/api/");
-        boolean streams = body.path("stream").asBoolean(false);
-        // Ollama's clients wait without a limit, and take only an error status for an error.
-        var silence = new KeepAlive(request.vertx(), interval, () -> {
-            if (!isOllamas) {
-                tellWhy(request, waiter);
-                if (streams) {
-                    Replies.comment(request, waiter.why);
-                } else {
-                    Replies.pad(request);
-                }
-            }
-        });
+        var silence = new KeepAlive(request.vertx(), interval, () -> keepAlive(request, body, waiter.why));
         waiting.put(wish.request(), waiter);
         request.put(REFUSAL, waiter.refusal.future());
         request.addEndHandler(_ -> {
@@ -119,7 +114,7 @@ public final class OnDemand {
         bus.tell(Addresses.PICTURE_NEWS, wish);
         return waiter.admitted.future().andThen(_ -> {
             silence.stop();
-            tellWhy(request, waiter);
+            tellWhy(request, waiter.why);
         });
     }
 
@@ -154,9 +149,41 @@ public final class OnDemand {
                                 }));
     }
 
-    private static void tellWhy(RoutingContext request, Waiter waiter) {
-        if (!waiter.why.isEmpty() && !request.response().headWritten()) {
-            request.response().putHeader("Shoal-Waited", waiter.why.replaceAll("[^ -~]", "?"));
+    /** Keeps a client from giving up until its turn in the model's queue. */
+    Future<Void> keepWaiting(RoutingContext request, ObjectNode body, ModelCard model, Future<Void> turn) {
+        if (turn.isComplete()
+                || request.response().closed()
+                || request.response().ended()) {
+            return turn;
+        }
+        var silence =
+                new KeepAlive(request.vertx(), interval, () -> keepAlive(request, body, reasons.get(model.file())));
+        request.addEndHandler(_ -> silence.stop());
+        return turn.andThen(_ -> silence.stop());
+    }
+
+    /** @param whyUnloaded null if the model serves, and only other requests are in the way */
+    private static void keepAlive(RoutingContext request, ObjectNode body, @Nullable String whyUnloaded) {
+        String path = request.normalizedPath();
+        boolean isOllamas = path.startsWith("/api/");
+        if (isOllamas && whyUnloaded != null) {
+            return; // A load may fail. Ollama's clients wait for it without a limit, and take only an error status for
+            // an error.
+        }
+        String why = Objects.requireNonNullElse(whyUnloaded, "earlier requests are being answered");
+        tellWhy(request, why);
+        if (!body.path("stream").asBoolean(isOllamas && !path.startsWith("/api/embed"))) {
+            Replies.pad(request);
+        } else if (isOllamas) {
+            Replies.padLine(request);
+        } else {
+            Replies.comment(request, why);
+        }
+    }
+
+    private static void tellWhy(RoutingContext request, String why) {
+        if (!why.isEmpty() && !request.response().headWritten()) {
+            request.response().putHeader("Shoal-Waited", why.replaceAll("[^ -~]", "?"));
         }
     }
 
@@ -164,8 +191,10 @@ public final class OnDemand {
         if (news instanceof ResidencyEffect.Wait(long request, String why)
                 && waiting.get(request) instanceof Waiter waiter) {
             waiter.why = waiter.spell.apply(why);
+            reasons.put(waiter.file, waiter.why);
         } else if (news instanceof ResidencyEffect.Admit(long request, NodeId at)
                 && waiting.get(request) instanceof Waiter waiter) {
+            reasons.remove(waiter.file);
             waiter.admitted.tryComplete(Optional.ofNullable(at));
         } else if (news instanceof ResidencyEffect.Refuse(long request, String why)
                 && waiting.remove(request) instanceof Waiter waiter) {

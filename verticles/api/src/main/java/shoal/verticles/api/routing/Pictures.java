@@ -41,16 +41,18 @@ public final class Pictures {
     private final ProxyServer door;
     private final boolean hasRoster;
     private Inventory inventory = Inventory.NONE;
+    private final SharedQuestion<SwarmPicture> unconfirmed;
 
     /** @param hasRoster false for a role, which knows other coordinators only by polling them */
     public Pictures(CommandBus bus, ProxyServer door, boolean hasRoster) {
         this.bus = bus;
         this.door = door;
         this.hasRoster = hasRoster;
+        unconfirmed = new SharedQuestion<>(() -> bus.picture(false));
     }
 
     public Future<SwarmPicture> whole(boolean confirmed) {
-        return bus.picture(confirmed).onSuccess(swarm -> inventory = swarm.inventory());
+        return (confirmed ? bus.picture(true) : unconfirmed.ask()).onSuccess(swarm -> inventory = swarm.inventory());
     }
 
     /** A request that another machine has handed on sees this machine's coordinators alone. */

@@ -42,6 +42,9 @@ public final class ProxyClient {
 
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
 
+    /** So long the reply of a coordinator that serves is given to further answers, which bounds the questions of a crowd. */
+    private static final long FRESH_MILLIS = 50;
+
     private final Peers peers;
     private final Pictures pictures;
     private final OwnCoordinator own;
@@ -82,7 +85,13 @@ public final class ProxyClient {
                             .compose(peer -> duty(peer, model))
                             .timeout(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
             duties.put(key, asked);
-            asked.onComplete(_ -> duties.remove(key));
+            asked.onComplete((reply, failure) -> {
+                if (failure == null && reply.duty() == Duty.SERVING) {
+                    vertx().setTimer(FRESH_MILLIS, _ -> duties.remove(key));
+                } else {
+                    duties.remove(key);
+                }
+            });
         }
         return asked;
     }
