@@ -34,6 +34,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.Variable;
 import shoal.verticles.dht.SavedTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
@@ -41,6 +42,7 @@ import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.quic.EventLoopWatch;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.KnownTorrents;
 import shoal.verticles.store.ShardStore;
@@ -186,6 +188,10 @@ public final class Machine implements AutoCloseable {
                 own,
                 welcome == null ? List.of() : welcome.busMembers());
         processBus = started;
+        String stallLog = Variable.SHOAL_STALL_LOG.in(environment.variables());
+        if (!stallLog.isEmpty()) {
+            EventLoopWatch.start(started.vertx(), environment.path(stallLog));
+        }
         CommandBus bus = CommandBus.install(started.vertx());
         QuicEndpoint quic = await(QuicEndpoint.open(
                 started.vertx(),

@@ -19,6 +19,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
 import shoal.verticles.lab.Run;
@@ -42,6 +43,7 @@ public final class Testbed implements AutoCloseable {
     private Duration patience = Run.PATIENCE;
     private boolean hasOwnHomes;
     private boolean isScratch;
+    private @Nullable Path stallLog;
     private @Nullable Path logs = System.getProperty("shoal.logs") instanceof String folder ? Path.of(folder) : null;
     private volatile boolean isClosed;
 
@@ -53,7 +55,7 @@ public final class Testbed implements AutoCloseable {
 
     /** Commands run on threads of this JVM. A thread, socket, file or mapping that they leave behind fails {@link #close}. */
     public static Testbed inJvm(Path directory) throws IOException {
-        return new Testbed(directory, new JvmRunner(directory)).withOwnHomes();
+        return new Testbed(directory, new JvmRunner(directory)).withOwnHomes().withoutStalls();
     }
 
     /**
@@ -74,6 +76,12 @@ public final class Testbed implements AutoCloseable {
     /** Each computer's folder is its user's home, and of this account's variables it gets only PATH. */
     public Testbed withOwnHomes() {
         hasOwnHomes = true;
+        return this;
+    }
+
+    /** A machine's event loop that spends a second of processor time without a pause fails {@link #close}. */
+    public Testbed withoutStalls() {
+        stallLog = directory.resolve("stalls.log");
         return this;
     }
 
@@ -143,6 +151,9 @@ public final class Testbed implements AutoCloseable {
             all.keySet().retainAll(Set.of("PATH"));
             all.putAll(Map.of("HOME", home.toString(), "LANG", "C.UTF-8"));
         }
+        if (stallLog != null) {
+            all.put(Variable.SHOAL_STALL_LOG.name(), stallLog.toString());
+        }
         all.putAll(variables);
         return command;
     }
@@ -197,6 +208,9 @@ public final class Testbed implements AutoCloseable {
                         .forEach(run -> run.process.destroyForcibly()); // None is to take over from another.
                 computers.values().forEach(Computer::crash);
                 keepLogs();
+                if (stallLog != null && Files.exists(stallLog)) {
+                    throw new IOException(Files.readString(stallLog));
+                }
             } finally {
                 runner.close();
                 if (isScratch) {

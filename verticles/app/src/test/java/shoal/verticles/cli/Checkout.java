@@ -63,7 +63,7 @@ public final class Checkout {
     }
 
     private static Testbed forStories(Testbed testbed) {
-        return testbed.withOptions(WITHOUT_WARM_UP);
+        return testbed.withOptions(WITHOUT_WARM_UP).withoutStalls();
     }
 
     /** @param shoal the words that start a command */

@@ -55,6 +55,7 @@ public enum Variable {
     ROCR_VISIBLE_DEVICES(GGML_),
     HSA_OVERRIDE_GFX_VERSION(GGML_),
     OTEL_(Use.MACHINE, "[traces](MONITORING.md#traces)"),
+    SHOAL_STALL_LOG(Use.MACHINE, "a file for the stack of each event loop that computes for a second without a pause"),
     SHOAL_SECRET_FILE(Use.SHELL, "a cluster's secret, for magnet links and `--prefill-at`"),
     SHOAL_NOHISTORY(Use.SHELL, "with `1`, chats keep no history"),
     OLLAMA_NOHISTORY(SHOAL_NOHISTORY),
