@@ -32,7 +32,7 @@ import shoal.codec.wire.TextBatchHead;
 class EmbeddingQueueTest {
     private static final Duration STALL = Duration.ofSeconds(60);
 
-    private final EmbeddingQueue queue = new EmbeddingQueue(1, new EmbeddingQueue.Settings(1, true, 4, STALL));
+    private EmbeddingQueue queue = new EmbeddingQueue(1, new EmbeddingQueue.Settings(1, true, 4, STALL));
     private final ArrayDeque<Frame.Embed> sent = new ArrayDeque<>();
     private final Map<Long, Object> outcomes = new HashMap<>();
     private int[] unfinished = {};
@@ -110,6 +110,52 @@ class EmbeddingQueueTest {
         feed(new Input.Submit(3, List.of(new int[1])));
         IntStream.range(0, EmbeddingQueue.MAX_ATTEMPTS).forEach(_ -> ready());
         assertEquals(Map.of(1L, ErrorCode.LOST, 2L, ErrorCode.LOST, 3L, ErrorCode.LOST), outcomes);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3})
+    void aCrowdSharesBatchesAndEachRequestGetsItsOwnVectors(long seed) {
+        queue = new EmbeddingQueue(1, new EmbeddingQueue.Settings(1, true, 4000, STALL));
+        var random = new Random(seed);
+        Map<Long, Object> expected = new HashMap<>();
+        for (long request = 0; request < 4000; request++) {
+            List<int[]> texts = Stream.generate(() -> random.ints(random.nextInt(100) == 0 ? 700 : 20, 0, 999)
+                            .toArray())
+                    .limit(random.nextInt(1, 3))
+                    .toList();
+            expected.put(request, texts.stream().map(EmbeddingQueueTest::hash).toList());
+            feed(new Input.Submit(request, texts, "user " + random.nextInt(3)));
+        }
+        ready();
+        int batches = 0;
+        for (; !sent.isEmpty(); batches++) {
+            answer();
+            long leaving = Math.min(3999, outcomes.size() + random.nextInt(50));
+            if (!outcomes.containsKey(leaving)) {
+                expected.put(leaving, ErrorCode.CANCELLED);
+                feed(new Input.Cancel(leaving));
+            }
+            if (batches == 99) {
+                ready();
+            }
+        }
+        assertEquals(expected, outcomes);
+        assertTrue(batches < 600, batches + " batches");
+    }
+
+    @Test
+    void aSharedBatchThatFailsCostsOnlyTheRequestAtFault() {
+        LongStream.range(0, 3).forEach(request -> feed(new Input.Submit(request, List.of(new int[1]))));
+        ready();
+        for (int texts : new int[] {3, 1}) {
+            TextBatchHead head = sent.remove().head();
+            assertEquals(texts, head.lengths().size());
+            feed(new Input.Failed(new Frame.EmbedFailed(1, head.epoch(), head.number(), ErrorCode.CONTEXT, "bad")));
+        }
+        answer();
+        answer();
+        List<Float> vector = List.of(hash(new int[1]));
+        assertEquals(Map.of(0L, ErrorCode.CONTEXT, 1L, vector, 2L, vector), outcomes);
     }
 
     private void expire(Duration after) {

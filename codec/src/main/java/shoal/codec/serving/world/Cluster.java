@@ -84,6 +84,7 @@ public final class Cluster {
     final SimModel model;
     final SimModels models;
     final boolean warmsUp;
+    SimCrowd crowd = new SimCrowd(this, 0);
 
     /** Whether coordinators have been told of the first machine's inexact helpers. */
     boolean mayBeHelped;
@@ -134,6 +135,13 @@ public final class Cluster {
         return run(new Cluster(seed, Scenario::drawReal));
     }
 
+    /** The same bad minute with a {@link SimCrowd}. */
+    static Outcome runWithCrowd(long seed, int clients) {
+        var cluster = new Cluster(seed, Scenario::draw);
+        cluster.crowd = new SimCrowd(cluster, clients);
+        return run(cluster);
+    }
+
     private static Outcome run(Cluster cluster) {
         String violation = null;
         try {
@@ -173,6 +181,9 @@ public final class Cluster {
             lastMillis = Math.max(lastMillis, fault.atMillis() + fault.forMillis());
         }
         later(0, this::ask);
+        if (crowd.size() > 0) {
+            later(scenario.faults().getFirst().atMillis() - 1 - random.nextInt(300), () -> answers.addAll(crowd.ask()));
+        }
         if (scenario.has(Scenario.Trait.GROUPS)) {
             later(random.nextInt(lastMillis), () -> help(random.nextInt(100, 3_000)));
         }
@@ -197,7 +208,9 @@ public final class Cluster {
     void await(BooleanSupplier condition, String otherwise) {
         long begun = simulation.nowNanos();
         // Work that goes on for so long goes in circles.
-        long circlesNanos = sizes.isReal() ? (long) (10e9 * sizes.loadSeconds() + 50e6 * sizes.answerMillis()) : 0;
+        long circlesNanos = sizes.isReal()
+                ? (long) (10e9 * sizes.loadSeconds() + 50e6 * sizes.answerMillis())
+                : Duration.ofSeconds(crowd.size()).toNanos();
         while (!condition.getAsBoolean()) {
             if (simulation.nowNanos()
                     > Math.clamp(workedNanos, begun, begun + circlesNanos)

@@ -44,6 +44,8 @@ final class SimAnswer {
     /** The longest time that the client has waited for a token after its first. An answer with a receipt is generated anew, and does not count. */
     long longestPauseNanos;
 
+    Runnable onEnd = () -> {};
+
     private final Cluster cluster;
     private final SimProcess process;
     private final String name;
@@ -138,6 +140,7 @@ final class SimAnswer {
         if (!over) {
             over = true;
             release.run();
+            onEnd.run();
             door.tell("cancels " + name);
             owner.accept(new Input.Cancel<>());
         }
@@ -249,6 +252,7 @@ final class SimAnswer {
         Violation.unless(!over, name + " ends twice");
         over = true;
         release.run();
+        onEnd.run();
         if (attempt != null) {
             attempt.close();
         }

@@ -75,7 +75,7 @@ final class SimCoordinator extends SimSurroundings {
                 Hash256.ZERO,
                 model.sizes.isReal() ? Sizes.MODEL_CONTEXT : 4096,
                 Set.of(HashModel.END),
-                new Scheduler.Settings(1, 4, 64, 4, Duration.ofSeconds(60)),
+                new Scheduler.Settings(1, SimCrowd.SEQUENCES, SimCrowd.QUEUE, 4, Duration.ofSeconds(60)),
                 null,
                 true,
                 model.isMain() && scenario.has(Scenario.Trait.PREFIXES) ? 0 : Integer.MAX_VALUE,

@@ -1,6 +1,7 @@
 package shoal.codec.serving.world;
 
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -188,12 +189,27 @@ final class SimModels {
             any().ask("second", 1_000, () -> served++);
             any().ask("copy", 1_000, () -> served++);
             await(() -> served == 3, "a model starves beside a busy one");
+            askAsCrowd();
         }
         await(() -> living().noneMatch(SimResidency::hasRequests), "the last requests do not end");
         Violation.unless(any().has(SMALL), "the small model was evicted");
         any().unload(SMALL);
         await(() -> living().allMatch(SimResidency::isEmpty), "models are left after their keep-alives");
         askInVain();
+    }
+
+    /** A crowd asks for two models that evict each other. */
+    private void askAsCrowd() {
+        int clients = Math.min(cluster.crowd.size(), SimCrowd.PATIENT);
+        if (clients > 0) {
+            SimResidency door = any();
+            var over = new BitSet();
+            for (int client = 0; client < clients; client++) {
+                int number = client;
+                door.ask(client % 2 == 0 ? "first" : "second", 1_000, () -> over.set(number));
+            }
+            await(() -> over.cardinality() == clients, "a crowd is not served");
+        }
     }
 
     private void askInVain() {

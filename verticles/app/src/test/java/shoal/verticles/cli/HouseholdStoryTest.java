@@ -100,7 +100,7 @@ class HouseholdStoryTest {
         }
         Path packaged = Checkout.REPOSITORY.resolve("target/package/shoal/bin/shoal");
         assertTrue(Files.exists(packaged), "make the package first: ./shoal package");
-        return Checkout.onSwitch(directory, List.of(packaged.toString()));
+        return Checkout.onSwitch(directory, List.of(packaged.toString())).withoutStalls();
     }
 
     /** Each step draws as many numbers whatever the machines say, so that a seed repeats its steps. */
@@ -153,6 +153,7 @@ class HouseholdStoryTest {
                     people.switchOff(victim, false);
                 }
             }
+            case 18, 19 -> people.askAsCrowd(machine, model);
             case 20 -> {
                 people.spoilFile(machine, which % 2 == 0);
                 people.stop(machine, model);

@@ -43,6 +43,7 @@ final class Residents {
 
     private static final String PROMPT = "Once upon a time";
     private static final int TOKENS = 100;
+    private static final int CROWD = 200;
     private static final Duration HEALING = Duration.ofMinutes(2);
 
     /** A model file of the people, where it came from, and what it says. */
@@ -250,6 +251,45 @@ final class Residents {
                         body,
                         computers.apply(machine).api() + "/completions"));
         begin(machine, model, request, () -> judgeAnswer(request, stories.get(model)));
+    }
+
+    /** A program sends more requests at once than a coordinator is given at a time. */
+    void askAsCrowd(String machine, String model) {
+        note(machine, "asks " + model + " " + CROWD + " times at once");
+        Computer computer = computers.apply(machine);
+        Path replies = computer.home.resolve("crowd-" + diary.size());
+        String body = Checkout.JSON.writeValueAsString(
+                Map.of("model", model, "prompt", PROMPT, "temperature", 0, "max_tokens", 2));
+        Run crowd = computer.launch(List.of(
+                "curl",
+                "--no-progress-meter",
+                "--noproxy",
+                "*",
+                "--parallel",
+                "--parallel-immediate",
+                "--parallel-max",
+                String.valueOf(CROWD),
+                "-H",
+                "Content-Type: application/json",
+                "-d",
+                body,
+                "--create-dirs",
+                "-o",
+                replies + "/#1",
+                computer.api() + "/completions?client=[1-" + CROWD + "]"));
+        begin(machine, model, crowd, () -> judgeCrowd(crowd, replies, stories.get(model)));
+    }
+
+    private void judgeCrowd(Run crowd, Path replies, String story) {
+        assertEquals(0, crowd.awaitExit(), crowd::said);
+        for (int client = 1; client <= CROWD; client++) {
+            JsonNode reply = Checkout.JSON.readTree(replies.resolve(String.valueOf(client)));
+            String text = reply.at("/choices/0/text").asString("");
+            assertTrue(
+                    reply.has("error") ? !mustSucceed(crowd) : !text.isEmpty() && story.startsWith(text),
+                    reply::toString);
+            tally.merge(reply.has("error") ? "refused in crowds" : "answers in crowds", 1, Integer::sum);
+        }
     }
 
     void askAndWait(String machine, String model) {
