@@ -22,6 +22,7 @@ import shoal.bench.scale.ClusterCommand;
 import shoal.bench.scale.DhtCommand;
 import shoal.bench.scale.SwarmCommand;
 import shoal.bench.serving.AgentCommand;
+import shoal.bench.serving.CrowdCommand;
 import shoal.bench.serving.DailyCommand;
 import shoal.bench.serving.HomeCommand;
 import shoal.bench.serving.LoadsCommand;
@@ -51,6 +52,7 @@ import shoal.verticles.environment.Environment;
             ClusterCommand.class,
             DhtCommand.class,
             DailyCommand.class,
+            CrowdCommand.class,
             AgentCommand.class,
             LoadsCommand.class,
             HomeCommand.class,

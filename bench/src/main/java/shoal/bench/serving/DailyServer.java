@@ -31,7 +31,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** One start of a server with Ollama's API, on loopback. */
+/** One start of a server on loopback. Its answers are asked for in Ollama's API. */
 final class DailyServer implements AutoCloseable {
     /** For a machine that takes turns with another process. It would give way to that one, and be slow in its own turn. */
     static final String IN_TURNS = "--set=compute.givesWay=false";
@@ -130,6 +130,22 @@ final class DailyServer implements AutoCloseable {
             }
         }
         return launch;
+    }
+
+    /** @param options of llama-server, beside its model and its address */
+    static Launch llamaServer(Path program, Path model, Path scratch, List<String> options) throws IOException {
+        int port = freePort();
+        ProcessBuilder serve = logged(
+                scratch,
+                program.toString(),
+                "-m",
+                model.toString(),
+                "--host",
+                "127.0.0.1",
+                "--port",
+                String.valueOf(port));
+        serve.command().addAll(options);
+        return new Launch("llama-server", serve, port, "m");
     }
 
     private static ProcessBuilder logged(Path scratch, String... command) {
@@ -284,6 +300,15 @@ final class DailyServer implements AutoCloseable {
         return request;
     }
 
+    /** Asks until the request is answered. */
+    void awaitAnswer(String path, ObjectNode body) throws IOException, InterruptedException {
+        retry(() -> {
+            try (InputStream answer = post(path, body).getInputStream()) {
+                return answer.readAllBytes();
+            }
+        });
+    }
+
     /** Asks for a page until it is as wanted. */
     void await(String path, Predicate<JsonNode> wanted) throws IOException, InterruptedException {
         retry(() -> {
@@ -314,6 +339,12 @@ final class DailyServer implements AutoCloseable {
     private List<ProcessHandle> family() {
         return Stream.concat(Stream.of(run.process.toHandle()), run.process.descendants())
                 .toList();
+    }
+
+    Duration processorTime() {
+        return family().stream()
+                .flatMap(each -> each.info().totalCpuDuration().stream())
+                .reduce(Duration.ZERO, Duration::plus);
     }
 
     long residentBytes() {
