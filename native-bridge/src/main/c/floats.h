@@ -1,5 +1,9 @@
 /* F32, F16 and BF16 weights: column c goes to lane c mod 16, so vectors go along the columns; several rows and tokens share loads. */
 #include "blocks.h"
+#if defined(__x86_64__) && !defined(__AVX512F__)
+#define FLOAT_PANELS
+#include "float_panels.h"
+#endif
 
 /* Rows and tokens of a tile, whose sums fill the registers; rows that one token reads at once; rows that stay in the cache for all tokens. */
 #ifdef __AVX512F__
@@ -128,11 +132,16 @@ INLINE void multiply_floats_band(int type, int together, int count, const uint8_
     }
 }
 
-INLINE void multiply_floats(int type, const uint8_t *w, int rows, int columns, const float *x, int tokens, float *out, int out_stride) {
+INLINE void multiply_floats(int type, const uint8_t *w, int rows, int columns, const float *x, int tokens, float *out, int out_stride,
+                            __attribute__((unused)) void *scratch) {
     size_t row_bytes = (size_t)columns * (type == F32 ? 4 : 2);
+    int first = 0;
+#ifdef FLOAT_PANELS
+    first = multiply_float_panels(type, w, rows, columns, x, tokens, out, out_stride, scratch);
+#endif
     int pairs = FLOAT_TOKENS == 3; /* whether two tokens that are left share a pass */
     int band = tokens <= (pairs ? 3 : 1) ? rows : FLOAT_BAND;
-    for (int r = 0; r < rows; r += band) {
+    for (int r = first; r < rows; r += band) {
         int here = rows - r < band ? rows - r : band, t = 0;
         for (; t + FLOAT_TOKENS <= tokens; t += FLOAT_TOKENS) {
             multiply_floats_band(type, FLOAT_ROWS, FLOAT_TOKENS, w + r * row_bytes, here, columns, x + (size_t)t * columns,

@@ -132,9 +132,9 @@ static int multiply(int layout, int type, const uint8_t *w, int rows, int column
     }
 #endif
     switch (type) {
-        case F32: multiply_floats(F32, w, rows, columns, x, tokens, out, out_stride); return 0;
-        case F16: multiply_floats(F16, w, rows, columns, x, tokens, out, out_stride); return 0;
-        case BF16: multiply_floats(BF16, w, rows, columns, x, tokens, out, out_stride); return 0;
+        case F32: multiply_floats(F32, w, rows, columns, x, tokens, out, out_stride, scratch); return 0;
+        case F16: multiply_floats(F16, w, rows, columns, x, tokens, out, out_stride, scratch); return 0;
+        case BF16: multiply_floats(BF16, w, rows, columns, x, tokens, out, out_stride, scratch); return 0;
 #define CASE(T, ...)                                                                                                               \
     case T: multiply_##T(layout, w, rows, columns, x, tokens, out, out_stride, scratch);                                           \
         return 0;

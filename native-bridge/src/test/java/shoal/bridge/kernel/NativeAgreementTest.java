@@ -97,7 +97,7 @@ class NativeAgreementTest {
                 ? new int[] {256, 512, 768, 1280}
                 : block > 1
                         ? new int[] {32, 64, 128, 160, 256, 480, 512, 544, 896, 1056}
-                        : new int[] {1, 15, 16, 17, 33, 100, 259};
+                        : new int[] {1, 15, 16, 17, 33, 100, 259, 384, 800};
         for (int columns : Arrays.stream(widths)
                 .map(width -> Math.ceilDiv(width, block) * block)
                 .distinct()

@@ -30,7 +30,7 @@ class MemoryBoundsTest {
     private static final int PRIVATE_AND_ANONYMOUS = 0x22;
 
     /** Some tokens by rows or in bands, then tiles of every size, a last one that is not full, and more than one. */
-    private static final int[] TOKENS = {1, 2, 4, 5, 7, 8, 10, 12, 13, 27};
+    private static final int[] TOKENS = {1, 2, 4, 5, 7, 8, 10, 12, 13, 27, 33};
 
     static List<InstructionSet> levels() {
         return NativeLibrary.get() instanceof NativeLibrary.Loaded library
@@ -86,15 +86,15 @@ class MemoryBoundsTest {
                 var scratch = new Fenced(1 << 20)) {
             for (GgmlType type : NativeOperations.TYPES) {
                 int block = type.blockValues();
-                if (block == 1) {
-                    continue; // takes activations as they are
-                }
                 for (int columns : new int[] {block, 3 * block, 512, 768, 1024 + block}) {
                     for (int tokens : TOKENS) {
                         MemorySegment x = values.last(4L * columns * tokens);
-                        MemorySegment levels = packed.last(symbols.packedBytes(columns, tokens));
+                        MemorySegment levels = block == 1 ? x : packed.last(symbols.packedBytes(columns, tokens));
                         Layout layout = Layout.of(level, type, columns, tokens);
-                        symbols.pack(level, layout, x, columns, tokens, 0, tokens, ActivationScale.of(type), levels);
+                        if (block > 1) {
+                            symbols.pack(
+                                    level, layout, x, columns, tokens, 0, tokens, ActivationScale.of(type), levels);
+                        }
                         for (int rows : new int[] {1, 15, 16, 17, 33}) {
                             symbols.multiply(
                                     level,
