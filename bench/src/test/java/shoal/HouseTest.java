@@ -685,6 +685,10 @@ class HouseTest {
                 "codec.member",
                 "codec.wire");
         may("verticles.api", "verticles.api.kept");
+        List.of("verticles.api", "verticles.api.routing").forEach(user -> may(user, "verticles.api.requests"));
+        may("verticles.api.requests", "codec.base", "codec.member", "codec.people", "codec.residency", "codec.wire");
+        may("verticles.api.requests", "verticles.api.http", "verticles.bus", "verticles.membership");
+        may("verticles.api.requests", "codec.models", "verticles.order", "verticles.peer");
         may(
                 "verticles.api.kept",
                 "verticles.api.http",

@@ -19,6 +19,7 @@ import { Menu } from "./menu.js";
 import { chosenModel, followModels, NOT_LOADED, store } from "./models.js";
 import { followPeople } from "./people.js";
 import { askForKey, followPerson, isJoining, keyProblem } from "./person.js";
+import { followRequests } from "./requests.js";
 import { currentSettings, restoreSettings } from "./settings.js";
 import { keepShell } from "./shell.js";
 import { load, save } from "./storage.js";
@@ -135,6 +136,7 @@ followKeeping();
 copyNews.addEventListener("change", () => isAlone && showProblem(absence()));
 followMembers();
 followPeople();
+followRequests();
 followPerson(() => {
   if (keyProblem()) showProblem(null);
   refreshModels();

@@ -73,7 +73,7 @@ async function showReading(swarm) {
   lookedAt = Date.now();
   /** @type {{prompts?: {text: string}[]} | undefined} */
   const told = await lookUp(`v1/shoal/nodes?model=${encodeURIComponent(swarm.model ?? "")}`);
-  reading.textContent = (told?.prompts ?? []).map(({ text }) => sentence(text)).join(" ");
+  reading.textContent = told?.prompts?.length ? sentence(told.prompts[0].text) : "";
   reading.hidden = !lookedAt || !reading.textContent;
 }
 

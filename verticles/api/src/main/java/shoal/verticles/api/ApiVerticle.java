@@ -46,6 +46,8 @@ import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.api.page.PeerRoute;
 import shoal.verticles.api.page.PeopleRoutes;
 import shoal.verticles.api.page.SwarmFeed;
+import shoal.verticles.api.requests.OpenRequests;
+import shoal.verticles.api.requests.RequestRoutes;
 import shoal.verticles.api.routing.Meter;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OnDemand;
@@ -59,6 +61,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.trace.Tracer;
@@ -83,6 +86,8 @@ public final class ApiVerticle extends VerticleBase {
     private List<Route> mounted = List.of();
     private boolean hasRoster;
     private @Nullable PeopleBook people;
+    private @Nullable SwarmBook book;
+    private final OpenRequests requests = new OpenRequests();
     private @Nullable ShardStore store;
     private Supplier<ModelList> listed = () -> new ModelList(List.of());
 
@@ -147,6 +152,7 @@ public final class ApiVerticle extends VerticleBase {
     public ApiVerticle withRoster(Entrance.Machine machine, Supplier<Profile.Coordinator> swarmSettings) {
         queueing = swarmSettings;
         hasRoster = true;
+        book = machine.book();
         listed = () -> machine.book().models().list();
         entrance = new Entrance(endpoint, bus, profile, serverKeys, machine);
         return serving(machine.book().people());
@@ -162,7 +168,7 @@ public final class ApiVerticle extends VerticleBase {
     public Future<?> start() {
         var metrics = new ApiMetrics();
         var own = new OwnCoordinator(bus, metrics);
-        var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, metrics)
+        var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, requests, metrics)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
         var visitors = new Visitors(vertx, Visitors.PATIENCE);
@@ -229,6 +235,7 @@ public final class ApiVerticle extends VerticleBase {
                 own,
                 new OnDemand(bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
                 new Meter(people),
+                requests,
                 new RequestQueues(vertx, queueing, pictures::user, metrics));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
         var kept = new KeptRoutes(endpoint, profile.cluster().name(), inner, models, bodies, people);
@@ -278,6 +285,7 @@ public final class ApiVerticle extends VerticleBase {
         router.post("/v1/shoal/documents").handler(generator.documents()::answer);
 
         status.mount(router);
+        new RequestRoutes(endpoint, bus, bodies, book, requests).mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
         peerRoute.mount(router, pictures);
         new CopyRoutes(bus, store, listed, pictures, profile).mount(router, peerRoute, bodies);

@@ -154,6 +154,7 @@ public final class Relaunch {
             "list",
             "ps",
             "stop",
+            "cancel",
             "launch",
             "show",
             "cp",

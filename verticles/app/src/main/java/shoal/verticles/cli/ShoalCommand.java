@@ -22,6 +22,7 @@ import shoal.verticles.cli.files.SeedCommand;
 import shoal.verticles.cli.files.TorrentCommand;
 import shoal.verticles.cli.files.TrackerCommand;
 import shoal.verticles.cli.files.VerifyFileCommand;
+import shoal.verticles.cli.machine.CancelCommand;
 import shoal.verticles.cli.machine.CpCommand;
 import shoal.verticles.cli.machine.CreateCommand;
 import shoal.verticles.cli.machine.LaunchCommand;
@@ -108,6 +109,7 @@ final class ShoalCommand implements Runnable {
                             entry("ps", PsCommand.class),
                             entry("show", ShowCommand.class),
                             entry("stop", StopCommand.class),
+                            entry("cancel", CancelCommand.class),
                             entry("cp", CpCommand.class),
                             entry("create", CreateCommand.class),
                             entry("rm", RmCommand.class))),

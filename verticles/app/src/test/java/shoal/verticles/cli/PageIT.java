@@ -84,6 +84,13 @@ final class PageIT {
     @Test
     @Tag("deep")
     @Tag("page")
+    void theOwnerCancelsRequests(@TempDir Path directory) throws Exception {
+        run(NODE, "requests.test.js", directory, PublishedModels.smol());
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("page")
     void aPhoneBearsWhatBefallsItsMachinesAndItsStorage(@TempDir Path directory) throws Exception {
         run(NODE, "phone.test.js", directory, FILES);
     }

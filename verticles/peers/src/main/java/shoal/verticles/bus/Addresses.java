@@ -25,6 +25,7 @@ import shoal.codec.wire.Urgency;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
+import shoal.verticles.order.RequestList;
 
 /** The event bus's addresses. Those within the process carry the types of their messages, so a wrong pair does not compile. */
 public final class Addresses {
@@ -325,6 +326,10 @@ public final class Addresses {
 
     public static final Ask<MemberOrder.Program, Reply.Program> PROGRAM = new Ask<>("local.program");
     public static final Ask<MemberOrder.ProgramPart, Reply.ProgramPart> PROGRAM_PART = new Ask<>("local.program-part");
+
+    public static final Ask<MemberOrder.Requests, RequestList> REQUESTS = new Ask<>("local.requests");
+    public static final Ask<MemberOrder.CancelRequests, Reply.Cancelled> CANCEL_REQUESTS =
+            new Ask<>("local.cancel-requests");
 
     /**
      * A machine with a page answers once its listeners agree with its people and its address. Ask with true after adding a person here:

@@ -699,8 +699,8 @@ public sealed interface Local {
     /** The client has all the text that it wants. The generation ends at its next token, as at a stop text. */
     record FinishGeneration(String id) implements Local {}
 
-    /** The client is gone. */
-    record CancelGeneration(String id) implements Local {}
+    /** The client is gone. @param discards whether the journal forgets it too */
+    record CancelGeneration(String id, boolean discards) implements Local {}
 
     /**
      * Asks for the vectors of texts or token ids.
@@ -748,8 +748,20 @@ public sealed interface Local {
 
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {
-        /** How far its prompt is read, as {@link PromptProgress#text}. */
-        record Reading(String text) implements GenerationNews {}
+        /**
+         * How far its prompt is read.
+         *
+         * @param text as {@link PromptProgress#text}; empty if there is nothing to tell a client yet
+         * @param percent -1 if it is not known
+         */
+        record Reading(String text, int percent, List<String> machines) implements GenerationNews {
+            /** The request has left the queue. */
+            public static final Reading BEGUN = new Reading("", -1, List.of());
+
+            public Reading(PromptProgress prompt) {
+                this(prompt.text(), (int) (100L * prompt.read() / prompt.tokens()), prompt.machines());
+            }
+        }
 
         /** Comes once before the first piece, if asked for. @param logprobs as a piece's, for each prompt token but the first */
         record PromptScored(List<List<Logprob>> logprobs) implements GenerationNews {}

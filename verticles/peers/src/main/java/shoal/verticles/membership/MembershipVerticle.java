@@ -295,6 +295,10 @@ public final class MembershipVerticle extends VerticleBase {
             case MemberOrder.Capacity order -> bus.ask(Addresses.CAPACITY, order);
             case MemberOrder.Program order -> bus.ask(Addresses.PROGRAM, order);
             case MemberOrder.ProgramPart order -> bus.ask(Addresses.PROGRAM_PART, order);
+            case MemberOrder.Requests _, MemberOrder.CancelRequests _
+            when !book.administrators().contains(peer.id()) -> throw notTaken(frame);
+            case MemberOrder.Requests order -> bus.ask(Addresses.REQUESTS, order);
+            case MemberOrder.CancelRequests order -> bus.ask(Addresses.CANCEL_REQUESTS, order);
             case MemberOrder.Entrance order -> {
                 older.hear(peer, order);
                 yield bus.ask(Addresses.ENTRANCE_ORDER, new Local.EntranceOrder(peer.id(), order));

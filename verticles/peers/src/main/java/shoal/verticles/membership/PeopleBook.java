@@ -8,6 +8,8 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -15,6 +17,8 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.member.Signed;
 import shoal.codec.people.People;
 import shoal.codec.people.PeopleLists;
+import shoal.codec.people.Person;
+import shoal.codec.serving.Users;
 import shoal.codec.wire.Right;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.disk.AtomicFile;
@@ -25,6 +29,8 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** The swarm's people as this machine knows them. */
 public final class PeopleBook extends Replica<PeopleLists> {
+    private static final Pattern USER = Pattern.compile(Users.PERSON + "[0-9a-f]{16}");
+
     private static final Logger LOG = LoggerFactory.getLogger(PeopleBook.class);
     private static final int FORMAT = 1;
     private static final int MAX_LISTS = 2048;
@@ -83,6 +89,15 @@ public final class PeopleBook extends Replica<PeopleLists> {
     /** Whether the local network is served. */
     public boolean isOpen() {
         return !all().persons().isEmpty();
+    }
+
+    /** Puts people's names in the place of their {@link Person#user}. Only an administrator may know who asks when. */
+    public String spell(String message) {
+        return USER.matcher(message)
+                .replaceAll(user -> book.isAdministrator()
+                                && all().persons().get(Person.idOf(user.group()).orElseThrow()) instanceof Person person
+                        ? Matcher.quoteReplacement(person.name())
+                        : "a person");
     }
 
     /** From then on other machines need a key, so that removing the last person does not let everybody in. */

@@ -35,6 +35,15 @@ public sealed interface MemberOrder<R> {
     /** @param types the tensor types for which the receiver is to measure its speed */
     record Capacity(List<String> types) implements MemberOrder<Reply.Capacity> {}
 
+    /** An administrator asks for the receiver's open requests. */
+    record Requests() implements MemberOrder<RequestList> {}
+
+    /** An administrator ends those of them whose {@link RequestList.Row} has all the given values. */
+    record CancelRequests(
+            @Nullable String id,
+            @Nullable String model,
+            @Nullable String who) implements MemberOrder<Reply.Cancelled> {}
+
     /**
      * Has the signed lists of people or their usage, in base64, and is answered in kind.
      *

@@ -87,6 +87,11 @@ public final class OrderCodec {
         return null;
     }
 
+    /** Reads a reply that an HTTP route has passed on. */
+    public static <T> T read(Class<T> type, JsonNode json) {
+        return JSON.treeToValue(json, type);
+    }
+
     private static <T> T read(Class<T> type, Frame frame) {
         try {
             if (frame instanceof Frame.Order(String json) && JSON.readValue(json, type) instanceof T message) {

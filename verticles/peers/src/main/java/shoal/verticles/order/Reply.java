@@ -147,6 +147,9 @@ public sealed interface Reply {
 
     record Left(boolean ownerTold) implements Reply {}
 
+    /** @param cancelled the number of requests */
+    record Cancelled(int cancelled) implements Reply {}
+
     /** @param dailyTokens 0 for no limit */
     record Person(String name, boolean mayManage, long dailyTokens) implements Reply {}
 

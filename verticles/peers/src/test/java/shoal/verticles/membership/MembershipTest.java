@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -41,10 +42,15 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.disk.WriteFaults;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.Reply;
+import shoal.verticles.order.RequestList;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -174,6 +180,22 @@ final class MembershipTest {
             assertThrows(
                     PeerRefusedException.class,
                     () -> member.ask(owner, StreamKind.MEMBERS, new Frame.Order("{\"order\":\"invite\"}")));
+        }
+    }
+
+    @Test
+    void onlyAnAdministratorListsAndCancelsRequests() throws IOException {
+        bus.answerLocally(Addresses.REQUESTS, _ -> Future.succeededFuture(RequestList.EMPTY));
+        bus.answerLocally(Addresses.CANCEL_REQUESTS, _ -> Future.succeededFuture(new Reply.Cancelled(0)));
+        Machine member = join("attic", Right.COMPUTE);
+        for (Object order : List.of(new MemberOrder.Requests(), new MemberOrder.CancelRequests(null, "m", null))) {
+            Frame frame = OrderCodec.frame(order);
+            assertEquals(
+                    ErrorCode.NOT_ALLOWED,
+                    assertThrows(PeerRefusedException.class, () -> member.ask(owner, StreamKind.MEMBERS, frame))
+                            .code());
+            assertEquals(
+                    frame.type(), owner.ask(member, StreamKind.MEMBERS, frame).type());
         }
     }
 

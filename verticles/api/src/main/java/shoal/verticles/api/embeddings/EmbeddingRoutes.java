@@ -93,7 +93,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
         if (call.request().inputs().isEmpty()) {
             return Future.succeededFuture(new Local.Embedded(List.of(), 0));
         }
-        if (request.response().closed()) {
+        if (request.response().closed() || request.response().ended()) {
             throw ApiException.refused("the client has left");
         }
         Promise<Local.Embedded> result = Promise.promise();
@@ -123,7 +123,8 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
         return switch (broken.code()) {
             case BUSY -> ApiException.busy(broken.message());
             case LOST, NOT_READY -> ApiException.notReady(broken.message());
-            case CONTEXT, CANCELLED -> ApiException.refused(broken.message());
+            case CANCELLED -> ApiException.cancelled(broken.message());
+            case CONTEXT -> ApiException.refused(broken.message());
             default -> ApiException.of(500, "server_error", broken.message());
         };
     }

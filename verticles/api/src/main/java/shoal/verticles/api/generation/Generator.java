@@ -76,8 +76,8 @@ public final class Generator {
 
     private Future<Void> generate(
             RoutingContext request, ModelCard model, Translation wanted, Warnings warnings, boolean receipt) {
-        if (request.response().closed()) {
-            return Future.succeededFuture(); // The client left before its request was read.
+        if (request.response().closed() || request.response().ended()) {
+            return Future.succeededFuture(); // The client has left, or the request was cancelled.
         }
         var run = new Run(
                 shared,

@@ -191,6 +191,7 @@ final class Run {
                 switch (code) {
                     case BUSY -> ApiException.busy(why);
                     case UNSUPPORTED -> ApiException.refused(why); // Clients would repeat a request after a 502.
+                    case CANCELLED -> ApiException.cancelled(why);
                     case NOT_READY ->
                         ApiException.notReady(shared.models().pictures().spell(why));
                     default ->

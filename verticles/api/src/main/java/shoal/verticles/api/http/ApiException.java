@@ -11,6 +11,9 @@ public final class ApiException extends RuntimeException {
     public static final String LONGER_CONTEXT =
             " Up to the model's own limit, the context grows with another machine or with more memory (shoal config set memory), unless the setting context bounds it.";
 
+    /** The code of {@link #cancelled}. */
+    public static final String CANCELLED = "request_cancelled";
+
     private final int status;
     private final String code;
     private final @Nullable String parameter;
@@ -41,6 +44,11 @@ public final class ApiException extends RuntimeException {
     /** 400: the request as a whole cannot be carried out. */
     public static ApiException refused(String message) {
         return of(400, "invalid_request", message);
+    }
+
+    /** The owner has ended the request. The status is 400, since clients repeat a request after 408, 409, 429 and 5xx. */
+    public static ApiException cancelled(String message) {
+        return of(400, CANCELLED, message);
     }
 
     public static ApiException notFound(String message) {

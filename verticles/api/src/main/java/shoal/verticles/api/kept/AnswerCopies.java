@@ -262,6 +262,7 @@ final class AnswerCopies {
                     peers.vertx().setTimer(PUSH_MILLIS, _ -> round());
                 } else {
                     holders.values().forEach(each -> each.givenUp.tryComplete());
+                    answer.copied.tryComplete();
                     onEnd.run();
                 }
             });

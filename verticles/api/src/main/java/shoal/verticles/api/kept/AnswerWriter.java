@@ -1,5 +1,6 @@
 package shoal.verticles.api.kept;
 
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClientRequest;
@@ -152,6 +153,11 @@ final class AnswerWriter implements OnBehalf {
 
     private void finishFor(String reason) {
         last.putArray("choices").addObject().put("finish_reason", reason);
+    }
+
+    @Override
+    public Future<?> copied() {
+        return answer.copied.future();
     }
 
     private void read(String line) {

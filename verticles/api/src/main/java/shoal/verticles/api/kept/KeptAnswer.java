@@ -1,5 +1,6 @@
 package shoal.verticles.api.kept;
 
+import io.vertx.core.Promise;
 import io.vertx.core.http.HttpServerResponse;
 import java.util.HashMap;
 import java.util.List;
@@ -27,6 +28,9 @@ final class KeptAnswer {
 
     /** When it last grew, or its writer last spoke. */
     long newsNanos = System.nanoTime();
+
+    /** As {@link AnswerWriter#copied}. */
+    final Promise<Void> copied = Promise.promise();
 
     private Transcript transcript;
     private boolean isStopped;
@@ -141,7 +145,10 @@ final class KeptAnswer {
         if (!transcript.warnings.isEmpty()) {
             event.putRawValue("warnings", new RawValue(transcript.warnings));
         }
-        transcript.end(event.toString(), !event.has("error"));
+        // A cancelled answer counts as whole, so that it wins over a copy that another machine has gone on with.
+        transcript.end(
+                event.toString(),
+                !event.has("error") || event.at("/error/code").asString("").equals(ApiException.CANCELLED));
         grew();
     }
 

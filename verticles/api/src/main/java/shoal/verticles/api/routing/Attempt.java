@@ -7,4 +7,7 @@ interface Attempt {
 
     /** Withdraws the job. Nothing more is heard of it. */
     void stop();
+
+    /** As {@link #stop} for a job that was accepted, and the journal forgets it, so that no client can resume it. */
+    void discard();
 }

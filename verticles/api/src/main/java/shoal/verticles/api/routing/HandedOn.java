@@ -40,12 +40,12 @@ final class HandedOn {
         close();
     }
 
-    /** Ends a request that waits in vain. Its answer may have begun, but only with comments or whole events. */
-    void refuse(RoutingContext request, String why) {
+    /** Ends a request that waits in vain, or is cancelled. Its answer may have begun, but only with comments or whole events. */
+    void refuse(RoutingContext request, ApiException why) {
         if (!over) {
             close();
             taken.tryComplete(true);
-            request.fail(ApiException.notReady(why));
+            request.fail(why);
         }
     }
 

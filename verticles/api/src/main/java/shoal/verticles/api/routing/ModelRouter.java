@@ -16,6 +16,8 @@ import shoal.codec.residency.Routing;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.requests.OpenRequest;
+import shoal.verticles.api.requests.OpenRequests;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -40,6 +42,7 @@ public final class ModelRouter {
     private final OwnCoordinator own;
     private final OnDemand demand;
     private final Meter meter;
+    private final OpenRequests requests;
     private final RequestQueues queues;
 
     /** Answers a request for a model. A failure, thrown or returned, is sent to the client. */
@@ -55,8 +58,10 @@ public final class ModelRouter {
             OwnCoordinator own,
             OnDemand demand,
             Meter meter,
+            OpenRequests requests,
             RequestQueues queues) {
         this.queues = queues;
+        this.requests = requests;
         this.meter = meter;
         this.bodies = bodies;
         this.pictures = pictures;
@@ -139,6 +144,9 @@ public final class ModelRouter {
                 model,
                 absent == null ? job : job.as(job.id(), absent.resumed()),
                 tab,
+                request != null && OpenRequest.of(request) instanceof OpenRequest open
+                        ? open
+                        : requests.open(job.user(), model.file(), null),
                 absent == null ? client : ((Consumer<Local>) absent::hear).andThen(client),
                 why -> awaited.accept(pictures.spell(why)));
         answer.begin(request == null ? proxy.own() : request.get(FIRST, proxy.own()));
@@ -155,8 +163,22 @@ public final class ModelRouter {
             meter.requireTokens(request);
         }
         return pictures.find(request, body.path("model").asString(""), meansDefault)
-                .compose(model -> turn(request, body, model, isJob)
-                        .compose(_ -> new Dispatch(request, body, route).admit(model, isJob)));
+                .compose(model -> Future.future(done -> {
+                    if (isJob) {
+                        list(request, model, done::tryFail);
+                    }
+                    turn(request, body, model, isJob)
+                            .compose(_ -> new Dispatch(request, body, route).admit(model, isJob))
+                            .onComplete(done::tryComplete, done::tryFail);
+                }));
+    }
+
+    private void list(RoutingContext request, ModelCard model, Consumer<ApiException> fail) {
+        OpenRequest open = requests.open(pictures.user(request), model.file(), pictures.forwarder(request));
+        open.answers(request, fail);
+        if (OnBehalf.of(request) instanceof OnBehalf absent) {
+            open.recordedBy(absent.copied());
+        }
     }
 
     /** A request that is handed on, or taken over, has had its turn at another machine. */
@@ -191,6 +213,9 @@ public final class ModelRouter {
         }
 
         Future<Boolean> admit(ModelCard model, boolean isJob) {
+            if (request.response().ended()) {
+                return Future.succeededFuture(true); // No end of the response would release the model.
+            }
             SwarmModel listed = pictures.stored(model.file()).orElse(null);
             if (!demand.isOn() || pictures.isForwarded(request) || listed == null) {
                 return begin(new Routing.Wish(model.file(), isJob, null, Set.of()));
@@ -238,6 +263,9 @@ public final class ModelRouter {
 
         /** Only a confirmed picture refuses. The machine that has handed a request on does the waiting. */
         private Future<Boolean> follow(SwarmPicture swarm, Routing.Wish wish, boolean confirmed) {
+            if (request.response().ended()) {
+                return Future.succeededFuture(true); // It was cancelled while it waited.
+            }
             if (OnDemand.refusalOf(request).result() instanceof String why) {
                 return Future.failedFuture(ApiException.notReady(why));
             }

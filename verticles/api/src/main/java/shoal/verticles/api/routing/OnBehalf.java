@@ -1,5 +1,6 @@
 package shoal.verticles.api.routing;
 
+import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.bus.Local;
@@ -25,4 +26,7 @@ public interface OnBehalf {
 
     /** Gets the job's news, each token once. */
     void hear(Local news);
+
+    /** Completes when the machines with a copy of the answer have its end, or are given up. */
+    Future<?> copied();
 }

@@ -186,8 +186,15 @@ public final class OwnCoordinator {
             }
         }
 
+        @Override
+        public void discard() {
+            if (end()) {
+                bus.tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), true));
+            }
+        }
+
         private void cancel() {
-            bus.tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id()));
+            bus.tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), false));
         }
 
         private boolean end() {

@@ -13,6 +13,7 @@ import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
+import shoal.verticles.api.requests.OpenRequest;
 import shoal.verticles.bus.AnswerClock;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
@@ -27,6 +28,7 @@ public final class OwnedAnswer {
     private final ModelCard model;
     private final Local.Job job;
     private final Meter.Tab tab;
+    private final OpenRequest.Job listed;
     private final Consumer<Local> client;
     private final Consumer<String> awaited;
     private final AnswerClock clock = new AnswerClock(System.nanoTime());
@@ -53,6 +55,7 @@ public final class OwnedAnswer {
             ModelCard model,
             Local.Job job,
             Meter.Tab tab,
+            OpenRequest request,
             Consumer<Local> client,
             Consumer<String> awaited) {
         this.awaited = awaited;
@@ -71,6 +74,7 @@ public final class OwnedAnswer {
             cancel();
             client.accept(new Local.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
         });
+        listed = request.add(job, this::withdraw);
     }
 
     void begin(NodeId coordinator) {
@@ -89,6 +93,7 @@ public final class OwnedAnswer {
     public void cancel() {
         cancelled = true;
         tab.close();
+        listed.close();
         driver.stop();
         if (attempt != null) {
             attempt.stop();
@@ -97,8 +102,22 @@ public final class OwnedAnswer {
 
     /** Ends a job that waits in vain. */
     void refuse(String why) {
+        refuse(ErrorCode.NOT_READY, why);
+    }
+
+    private void withdraw(String why) {
+        if (attempt != null
+                && accepted != null
+                && job instanceof Local.StartGeneration text
+                && text.client().form() != null) {
+            attempt.discard();
+        }
+        refuse(ErrorCode.CANCELLED, why);
+    }
+
+    private void refuse(ErrorCode code, String why) {
         if (!cancelled && !hasEnded) {
-            client.accept(new Local.GenerationNews.Broken(ErrorCode.NOT_READY, why));
+            client.accept(new Local.GenerationNews.Broken(code, why));
             cancel();
         }
     }
@@ -151,6 +170,7 @@ public final class OwnedAnswer {
 
     private void end(Local last) {
         hasEnded = true;
+        listed.close();
         driver.stop();
         client.accept(isCutShort && last instanceof Local.GenerationNews.Ended ended ? ended.atLimit() : last);
     }
@@ -158,6 +178,7 @@ public final class OwnedAnswer {
     private void start(Effect.Start<Local> wish) {
         int number = wish.attempt();
         hasMoved = number > 1;
+        listed.sentTo(wish.coordinator());
         if (hasMoved) {
             client.accept(new Local.Waiting("", false)); // What the last coordinator waited for holds no longer.
         }
@@ -179,6 +200,7 @@ public final class OwnedAnswer {
         if (!owner.isCurrent(number)) {
             return;
         }
+        listed.hear(news);
         switch (news) {
             case Local.GenerationAccepted first
             when accepted == null -> {
@@ -186,9 +208,10 @@ public final class OwnedAnswer {
                 client.accept(first);
             }
             case Local.GenerationAccepted _ -> {}
-            case Local.GenerationNews.Reading(String text) -> {
+            case Local.GenerationNews.Reading reading when reading.text().isEmpty() -> {}
+            case Local.GenerationNews.Reading reading -> {
                 spokeNanos = System.nanoTime();
-                awaited.accept(text);
+                awaited.accept(reading.text());
             }
             case Local.GenerationNews.Piece piece ->
                 driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));

@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.member.MachineNames;
@@ -171,6 +172,11 @@ public final class Pictures {
                                 ids.apply(_ -> true),
                                 ids.apply(node -> node.state().equals(Availability.RESTING.text())))
                 : "";
+    }
+
+    /** The machine that has handed a request on; null for one that came here directly. */
+    @Nullable NodeId forwarder(RoutingContext request) {
+        return isForwarded(request) ? NodeId.parse(request.request().getHeader(ProxyServer.FORWARDER)) : null;
     }
 
     public boolean isForwarded(RoutingContext request) {

@@ -26,8 +26,10 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.RequestSpans;
+import shoal.verticles.api.requests.OpenRequest;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.CoordinatorPages;
 import shoal.verticles.peer.FrameStream;
@@ -210,7 +212,10 @@ public final class ProxyClient {
                         stream.send(new Frame.DoorTrace(trace));
                     }
                     handed.begin(ask);
-                    OnDemand.refusalOf(request).onSuccess(why -> handed.refuse(request, why));
+                    OnDemand.refusalOf(request).onSuccess(why -> handed.refuse(request, ApiException.notReady(why)));
+                    if (OpenRequest.of(request) instanceof OpenRequest open) {
+                        open.handedOn(coordinator, why -> handed.refuse(request, why));
+                    }
                     if (!model.isEmpty()) {
                         watch(handed, coordinator, model);
                     }

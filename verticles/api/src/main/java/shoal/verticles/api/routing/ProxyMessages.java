@@ -63,7 +63,8 @@ final class ProxyMessages {
         ENDED,
         BROKEN,
         EMBEDDED,
-        READING
+        READING,
+        DISCARD
     }
 
     private final ByteWriter out = new ByteWriter();
@@ -76,13 +77,23 @@ final class ProxyMessages {
         return new Frame.DoorMessage(writer.out.asBuffer());
     }
 
-    /** A job ends with the file of its model, since a machine coordinates several. That of an embedding is followed by its user. */
+    /**
+     * A job is followed by the file of its model, since a machine coordinates several; by its user, if it is an embedding; and by {@link
+     * Addressed#isListed}.
+     */
     static Frame write(Local.Job job, String model) {
         var writer = new ProxyMessages();
         writer.put((Local) job);
         writer.out.putText(model);
-        return new Frame.DoorMessage(
-                (job instanceof Local.Embed ? writer.out.putText(job.user()) : writer.out).asBuffer());
+        return new Frame.DoorMessage((job instanceof Local.Embed ? writer.out.putText(job.user()) : writer.out)
+                .putByte(1)
+                .asBuffer());
+    }
+
+    static boolean isDiscard(Frame frame) {
+        return frame instanceof Frame.DoorMessage(ByteBuffer bytes)
+                && bytes.hasRemaining()
+                && bytes.get(bytes.position()) == Kind.DISCARD.ordinal();
     }
 
     private ByteWriter begin(Kind kind) {
@@ -99,6 +110,7 @@ final class ProxyMessages {
                 putOptional(job.truncate(), this::putFlag);
                 out.putVarint(job.maxTokens()).putVarint(job.dimensions());
             }
+            case Local.CancelGeneration _ -> begin(Kind.DISCARD);
             case Local.FinishGeneration _ -> begin(Kind.FINISH);
             case Local.GenerationAccepted(String model, Local.Tokenized prompt, List<Local.Warning> warnings) -> {
                 begin(Kind.ACCEPTED).putText(model);
@@ -115,8 +127,10 @@ final class ProxyMessages {
             case Local.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
             case Local.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
-            case Local.GenerationNews.Reading(String text) ->
-                begin(Kind.READING).putText(text);
+            case Local.GenerationNews.Reading(String text, int percent, List<String> machines) -> {
+                begin(Kind.READING).putText(text).putVarint(percent + 1);
+                putList(machines, out::putText);
+            }
             case Local.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
             case Local.GenerationNews.PromptScored(var scores) -> {
                 begin(Kind.SCORES);
@@ -254,8 +268,11 @@ final class ProxyMessages {
         return read(frame, job, Reader::message);
     }
 
-    /** @param model empty from a version that names none */
-    record Addressed(Local.Job job, String model) {}
+    /**
+     * @param model empty from a version that names none
+     * @param isListed whether the sender lists its open requests itself, as it does from 0.6 on
+     */
+    record Addressed(Local.Job job, String model, boolean isListed) {}
 
     /** @throws MalformedException if the frame holds no job */
     static Addressed readJob(Frame frame, String id) {
@@ -266,7 +283,8 @@ final class ProxyMessages {
             String model = reader.in().remaining() == 0 ? "" : reader.shortText();
             return new Addressed(
                     job instanceof Local.Embed && reader.in().remaining() > 0 ? job.by(reader.shortText()) : job,
-                    model);
+                    model,
+                    reader.in().remaining() > 0 && reader.flag());
         });
     }
 
@@ -294,6 +312,7 @@ final class ProxyMessages {
                             number(),
                             number(),
                             "");
+                case DISCARD -> new Local.CancelGeneration(job, true);
                 case FINISH -> new Local.FinishGeneration(job);
                 case ACCEPTED ->
                     new Local.GenerationAccepted(
@@ -304,7 +323,11 @@ final class ProxyMessages {
                                     .toList());
                 case TOO_LONG -> new Local.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new Local.BadRequest(text());
-                case READING -> new Local.GenerationNews.Reading(text());
+                case READING ->
+                    new Local.GenerationNews.Reading(
+                            text(),
+                            in.remaining() == 0 ? -1 : number(101) - 1,
+                            in.remaining() == 0 ? List.of() : list(this::shortText));
                 case WAITING -> new Local.Waiting(text(), false);
                 case SCORES -> new Local.GenerationNews.PromptScored(list(this::logprobs));
                 case PIECE ->

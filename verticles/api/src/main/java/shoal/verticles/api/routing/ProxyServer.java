@@ -30,7 +30,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.SameOrigin;
-import shoal.verticles.bus.CommandBus;
+import shoal.verticles.api.requests.OpenRequest;
+import shoal.verticles.api.requests.OpenRequests;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
@@ -48,6 +49,9 @@ public final class ProxyServer {
     /** Marks the request of a member that may not coordinate. A client that sends it itself only gives up rights. */
     private static final String ASKS_ONLY = "Shoal-Asks-Only";
 
+    /** Has the id of the machine that has handed a request on. It counts only beside {@link #HEADER}. */
+    static final String FORWARDER = "Shoal-Forwarder";
+
     private static final int MAX_REQUESTS = 65_536;
 
     private final Peers endpoint;
@@ -58,6 +62,7 @@ public final class ProxyServer {
     private final ApiMetrics metrics;
     private final HttpClient client;
     private final String word;
+    private final OpenRequests requests;
     private BooleanSupplier isPrivate = () -> false;
 
     /**
@@ -71,7 +76,9 @@ public final class ProxyServer {
             @Nullable String key,
             IntSupplier port,
             OwnCoordinator own,
+            OpenRequests requests,
             ApiMetrics metrics) {
+        this.requests = requests;
         this.own = own;
         this.metrics = metrics;
         this.endpoint = endpoint;
@@ -193,13 +200,18 @@ public final class ProxyServer {
         private boolean gone;
         private @Nullable Attempt attempt;
 
+        /** Null if the other machine lists the request. */
+        private OpenRequest.@Nullable Job listed;
+
         OwnedElsewhere(FrameStream stream) {
             this.stream = stream;
         }
 
-        /** The first message is the job, and each further one the wish to finish it. */
+        /** The first message is the job, and each further one the wish to finish or discard it. */
         void take(Frame frame) {
-            if (attempt != null) {
+            if (attempt != null && ProxyMessages.isDiscard(frame)) {
+                attempt.discard();
+            } else if (attempt != null) {
                 attempt.finish();
             } else if (!hasBegun) {
                 hasBegun = true;
@@ -207,9 +219,7 @@ public final class ProxyServer {
                 stream.onClose(() -> {
                     gone = true;
                     metrics.over();
-                    if (attempt != null) {
-                        attempt.stop();
-                    }
+                    stop();
                 });
                 endpoint.vertx()
                         .executeBlocking(
@@ -225,23 +235,54 @@ public final class ProxyServer {
                                         ErrorCode.UNSUPPORTED,
                                         "this machine has several models, and the job names none. Update Shoal on yours.");
                             } else {
-                                start(meant.isEmpty() ? null : own.of(meant.getFirst()), wish.job());
+                                start(meant.isEmpty() ? "" : meant.getFirst(), wish);
                             }
                         });
             }
         }
 
-        private void start(@Nullable CommandBus coordinator, Local.Job job) {
-            if (!gone) {
-                attempt = own.start(coordinator, job.by(user(stream.peer(), job.user())), news -> {
-                    if (!(news instanceof Local.GenerationNews.Reading)
-                            || stream.peer().has(Feature.READING)) {
-                        stream.send(ProxyMessages.write(news));
-                    }
-                    if (OwnCoordinator.isLast(news)) {
-                        stream.end();
-                    }
-                });
+        private void start(String file, ProxyMessages.Addressed wish) {
+            if (gone) {
+                return;
+            }
+            Local.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
+            if (!wish.isListed()) {
+
+                listed = requests.open(job.user(), file, stream.peer().id()).add(job, this::withdraw);
+                listed.sentTo(endpoint.nodeId());
+            }
+            attempt = own.start(own.of(file), job, this::tell);
+        }
+
+        /** A bad request is an end after which no version tries another coordinator. */
+        private void withdraw(String why) {
+            if (attempt != null) {
+                attempt.discard();
+            }
+            tell(new Local.BadRequest(why));
+        }
+
+        private void tell(Local news) {
+            if (listed != null) {
+                listed.hear(news);
+            }
+            if (!(news instanceof Local.GenerationNews.Reading reading)
+                    || stream.peer().has(Feature.READING)
+                            && (listed == null || !reading.text().isEmpty())) {
+                stream.send(ProxyMessages.write(news));
+            }
+            if (OwnCoordinator.isLast(news)) {
+                stream.end();
+                stop();
+            }
+        }
+
+        private void stop() {
+            if (listed != null) {
+                listed.close();
+            }
+            if (attempt != null) {
+                attempt.stop();
             }
         }
     }
@@ -267,6 +308,7 @@ public final class ProxyServer {
                 }
             });
             RequestOptions options = toOwnServer(HttpMethod.valueOf(ask.method()), ask.path())
+                    .putHeader(FORWARDER, stream.peer().id().toHex())
                     .putHeader(HEADER, word + " " + user(stream.peer(), ask.user()));
             if (!stream.peer().right().includes(Right.COORDINATE)) {
                 options.putHeader(ASKS_ONLY, "1");

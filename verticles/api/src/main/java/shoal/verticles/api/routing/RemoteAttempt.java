@@ -11,12 +11,18 @@ import shoal.verticles.peer.FrameStream;
 
 /** A job at another machine's coordinator. One event loop. */
 final class RemoteAttempt implements Attempt {
+    /** A reset would drop the wish to discard on its way. An older coordinator needs one, since it reads that wish as one to finish. */
+    private static final long DISCARD_MILLIS = 2000;
+
+    private final Vertx vertx;
     private final Consumer<Local> heard;
     private final Future<FrameStream> stream;
     private boolean over;
+    private boolean isSent;
 
     /** @param heard as for {@link OwnCoordinator#start}; a stream that breaks is {@link ErrorCode#NOT_READY} */
     RemoteAttempt(Vertx vertx, Future<FrameStream> opening, String model, Local.Job job, Consumer<Local> heard) {
+        this.vertx = vertx;
         this.heard = heard;
         stream = opening;
         Future<Frame> written = vertx.executeBlocking(() -> ProxyMessages.write(job, model), false)
@@ -26,6 +32,7 @@ final class RemoteAttempt implements Attempt {
                 .onFailure(failure -> lost(String.valueOf(failure.getMessage())))
                 .onSuccess(_ -> {
                     if (!over) {
+                        isSent = true;
                         opening.result()
                                 .onClose(() -> lost("the coordinator of this model is gone"))
                                 .onFrame(this::take)
@@ -71,6 +78,19 @@ final class RemoteAttempt implements Attempt {
         if (!over) {
             over = true;
             stream.onSuccess(FrameStream::reset);
+        }
+    }
+
+    @Override
+    public void discard() {
+        if (!isSent) {
+            stop();
+        } else if (!over) {
+            over = true;
+            stream.onSuccess(open -> {
+                open.send(ProxyMessages.write(new Local.CancelGeneration("", true)));
+                vertx.setTimer(DISCARD_MILLIS, _ -> open.reset());
+            });
         }
     }
 }

@@ -101,6 +101,8 @@ class ProxyMessagesTest {
     @Test
     void anEmbeddingKeepsItsUser() {
         var job = new Local.Embed("id", null, List.of(new Local.Prompt.Text("text")), true, 5, 2, "ann");
-        assertEquals(new ProxyMessages.Addressed(job, "m"), ProxyMessages.readJob(ProxyMessages.write(job, "m"), "id"));
+        assertEquals(
+                new ProxyMessages.Addressed(job, "m", true),
+                ProxyMessages.readJob(ProxyMessages.write(job, "m"), "id"));
     }
 }

@@ -29,6 +29,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.SameOrigin;
+import shoal.verticles.api.requests.OpenRequests;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
@@ -134,6 +135,7 @@ class ProxyServerTest {
                         null,
                         () -> 0,
                         new OwnCoordinator(CommandBus.install(vertx), metrics),
+                        new OpenRequests(),
                         metrics)
                 .privateWhen(() -> true)
                 .start();
@@ -207,6 +209,15 @@ class ProxyServerTest {
     private void serve(Peers peers, HttpServer http) {
         var metrics = new ApiMetrics();
         var own = new OwnCoordinator(CommandBus.install(vertx), metrics);
-        new ProxyServer(vertx, peers, new ProfileReader().read(), null, http::actualPort, own, metrics).start();
+        new ProxyServer(
+                        vertx,
+                        peers,
+                        new ProfileReader().read(),
+                        null,
+                        http::actualPort,
+                        own,
+                        new OpenRequests(),
+                        metrics)
+                .start();
     }
 }

@@ -1,23 +1,25 @@
 package shoal.verticles.cli.machine;
 
 import java.io.IOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.stream.Stream;
+import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.order.OrderCodec;
+import shoal.verticles.order.RequestList;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
-/** Lists the models that are in memory, or are waited for. */
+/** Lists the models that are in memory, or are waited for, and their requests. */
 @Command(
         name = "ps",
-        description = "List the loaded models, where they run, and how long they stay.",
+        description = "List the loaded models, where they run, and their requests.",
         mixinStandardHelpOptions = true)
 public final class PsCommand extends ModelsCommand {
 
@@ -28,68 +30,80 @@ public final class PsCommand extends ModelsCommand {
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         JsonNode all = swarm.page().get("loads").path("models");
+        JsonNode requests = requests(swarm);
+        all.forEach(model -> addRequests(model.asObject(), requests));
         if (json) {
             all.forEach(environment::println);
-        } else if (all.isEmpty()) {
-            environment.println("No model is loaded. shoal run MODEL loads one.");
-        } else {
-            environment.println(Columns.of(Stream.concat(
-                            Stream.of(List.of("NAME", "SIZE", "RUNS ON", "STATE")),
-                            all.valueStream()
-                                    .map(model -> List.of(
-                                            model.path("name").asString(),
-                                            ByteSize.text(model.path("size").asLong(0)),
-                                            joined(
-                                                    model.path("machines"),
-                                                    model.path("replicas").isEmpty() ? " + " : ", "),
-                                            state(model))))
-                    .toList()));
-            all.valueStream()
-                    .filter(model -> Set.of("waiting", "loading")
-                            .contains(model.path("state").asString()))
-                    .forEach(model -> Terminal.printWrapped(
-                            environment,
-                            ErrorLine.printable(model.path("reason").asString() + ".")));
-            for (JsonNode model : all) {
-                if (model.path("requests").asInt() > 0) {
-                    tellPrompts(swarm, model.path("name").asString());
-                }
+            return;
+        }
+        TerminalSize screen = TerminalSize.now(environment);
+        String models = all.isEmpty() ? "No model is loaded. shoal run MODEL loads one." : table(all, screen);
+        environment.println(models);
+        if (requests.path("total").asInt(0) > 0
+                || all.valueStream().anyMatch(model -> model.path("requests").asInt() > 0)) {
+            // The typed command, an empty line and the next prompt take three.
+            int rows = screen.rows() - 3 - (int) models.lines().count();
+            String list = RequestText.list(requests, new TerminalSize(rows, screen.columns()));
+            if (!list.isEmpty()) {
+                environment.println("\n" + list);
             }
         }
     }
 
-    private void tellPrompts(SwarmModels swarm, String model) throws InterruptedException {
+    /** A machine that still runs an older Shoal can list its models all the same. */
+    private JsonNode requests(SwarmModels swarm) throws InterruptedException {
         try {
-            for (JsonNode prompt : swarm.page()
-                    .get("nodes?model=" + URLEncoder.encode(model, StandardCharsets.UTF_8))
-                    .path("prompts")) {
-                Terminal.printWrapped(
-                        environment,
-                        ErrorLine.printable(model + " is " + prompt.path("text").asString("") + "."));
-            }
-        } catch (IOException _) { // No coordinator answers yet, and the table says so.
+            return swarm.requests();
+        } catch (IOException refused) {
+            SwarmModels.note(environment, "No requests are listed: " + refused.getMessage());
+            return OrderCodec.json(RequestList.EMPTY);
         }
+    }
+
+    /** A model's own count lacks the requests that are not admitted yet, and a member's list those of other machines. */
+    private static void addRequests(ObjectNode model, JsonNode requests) {
+        Predicate<JsonNode> isOwn = each -> each.path("model").equals(model.path("name"));
+        requests.path("requests").valueStream().filter(isOwn).forEach(model.putArray("open_requests")::add);
+        requests.path("more").valueStream().filter(isOwn).forEach(model.putArray("more_requests")::add);
+        int listed = model.path("open_requests").size()
+                + model.path("more_requests")
+                        .valueStream()
+                        .mapToInt(sum -> sum.path("running").asInt()
+                                + sum.path("waiting").asInt())
+                        .sum();
+        if (model.path("state").asString().equals("loaded")) {
+            model.put("requests", Math.max(listed, model.path("requests").asInt()));
+        }
+    }
+
+    private static String table(JsonNode all, TerminalSize screen) {
+        var rows = new ArrayList<>(List.of(List.of("NAME", "SIZE", "RUNS ON", "STATE")));
+        var reasons = new StringBuilder();
+        for (JsonNode model : all) {
+            rows.add(List.of(
+                    model.path("name").asString(),
+                    ByteSize.text(model.path("size").asLong(0)),
+                    joined(model.path("machines"), model.path("replicas").isEmpty() ? " + " : ", "),
+                    state(model)));
+            if (Set.of("waiting", "loading").contains(model.path("state").asString())) {
+                reasons.append('\n')
+                        .append(screen.wrap(
+                                ErrorLine.printable(model.path("reason").asString() + ".")));
+            }
+        }
+        return Columns.of(rows) + reasons;
     }
 
     private static String state(JsonNode model) {
         String state = model.path("state").asString();
         int requests = model.path("requests").asInt();
         if (requests > 0) {
-            return (state.equals("leaving") ? "leaves after " : "")
-                    + requests
-                    + (requests == 1 ? " request" : " requests");
+            return (state.equals("leaving") ? "leaves after " : "") + RequestText.requests(requests);
         }
         if (!state.equals("loaded")) {
             return state;
         }
         long seconds = model.path("expires_in").asLong(0);
-        return model.path("expires_in").isNull()
-                ? "stays"
-                : "leaves in "
-                        + (seconds < 100
-                                ? seconds + " s"
-                                : seconds < 6000
-                                        ? Math.ceilDiv(seconds, 60) + " min"
-                                        : Math.ceilDiv(seconds, 3600) + " h");
+        return model.path("expires_in").isNull() ? "stays" : "leaves in " + RequestText.time(seconds);
     }
 }

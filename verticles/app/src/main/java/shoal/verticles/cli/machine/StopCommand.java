@@ -3,6 +3,7 @@ package shoal.verticles.cli.machine;
 import java.io.IOException;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.environment.Environment;
@@ -17,6 +18,9 @@ public final class StopCommand extends ModelsCommand {
     @Parameters(paramLabel = "MODEL", description = "A name from shoal list.")
     private String model = "";
 
+    @Option(names = "--force", description = "Cancel its running and waiting requests first.")
+    private boolean force;
+
     StopCommand(Environment environment) {
         super(environment);
     }
@@ -24,6 +28,9 @@ public final class StopCommand extends ModelsCommand {
     @Override
     void run(SwarmModels swarm) throws IOException, InterruptedException {
         String name = swarm.require(model).path("name").asString();
+        if (force) {
+            SwarmModels.note(environment, RequestText.cancelled(swarm.cancel(SwarmModels.about(name))));
+        }
         swarm.call("/api/generate", SwarmModels.about(name).put("keep_alive", 0));
         Optional<JsonNode> left = swarm.page()
                 .get("loads")

@@ -255,6 +255,15 @@ public record SwarmModels(
         page.call("DELETE", "/api/delete", about(name).put("sources_only", sourcesOnly), Map.of(), _ -> {});
     }
 
+    JsonNode requests() throws IOException, InterruptedException {
+        return page.asOwnUser(environment.localSecret(), "requests", null);
+    }
+
+    /** @param which has {@code id}, {@code model} or {@code who} */
+    JsonNode cancel(ObjectNode which) throws IOException, InterruptedException {
+        return page.asOwnUser(environment.localSecret(), "requests/cancel", which);
+    }
+
     /** Posts to one of Ollama's routes that answers with one object, or none. */
     public JsonNode call(String route, ObjectNode body) throws IOException, InterruptedException {
         var last = new AtomicReference<JsonNode>(body.objectNode());

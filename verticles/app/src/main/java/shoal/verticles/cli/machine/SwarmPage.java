@@ -18,6 +18,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.identity.LocalProof;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import tools.jackson.core.JacksonException;
@@ -74,6 +76,16 @@ public record SwarmPage(URI base, @Nullable Path keyFile) {
      */
     public JsonNode get(String path) throws IOException, InterruptedException {
         return send("/v1/shoal/" + path, HttpRequest.newBuilder().GET().timeout(TIMEOUT), SwarmPage::whole);
+    }
+
+    /** As {@link #get}, or with a body as {@link #post}, for a route that answers only the machine's own user. */
+    JsonNode asOwnUser(LocalSecret secret, String path, @Nullable ObjectNode body)
+            throws IOException, InterruptedException {
+        HttpRequest.Builder request = body == null ? HttpRequest.newBuilder() : posting(body);
+        return send(
+                "/v1/shoal/" + path,
+                request.header(LocalProof.HEADER, LocalProof.value(secret)).timeout(TIMEOUT),
+                SwarmPage::whole);
     }
 
     /** As {@link #get}. */
@@ -167,6 +179,10 @@ public record SwarmPage(URI base, @Nullable Path keyFile) {
     }
 
     private IOException refusal(JsonNode body, int status) {
+        if (body.at("/error/code").asString("").equals("unknown_url")) {
+            return new IOException("the Shoal that runs at " + base
+                    + " is older than this command. Upgrade it, and run shoal restart there.");
+        }
         return new IOException(
                 body.path("error").isString()
                         ? body.path("error").asString()

@@ -424,7 +424,9 @@ final class MachineOptions {
     }
 
     static void logByNames(Environment environment, SwarmBook book) {
-        environment.log().spellBy(message -> book.inventory().spell(message));
+        environment
+                .log()
+                .spellBy(message -> book.people().spell(book.inventory().spell(message)));
     }
 
     /** Ends on Ctrl-C without a report of each connection's loss. */

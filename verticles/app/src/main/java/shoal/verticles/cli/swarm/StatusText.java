@@ -84,7 +84,7 @@ final class StatusText {
                 + (model.path("ready").asBoolean()
                         ? "ready" + (requests == 0 ? "" : ", " + requests + (requests == 1 ? " request" : " requests"))
                         : model.path("reason").asString("") + remedy(model)));
-        for (JsonNode prompt : model.path("prompts")) {
+        for (JsonNode prompt : model.path("prompts").valueStream().limit(1).toList()) {
             head += "\n  "
                     + ErrorLine.printable(prompt.path("text").asString("")).replace("; ", "\n  ");
         }

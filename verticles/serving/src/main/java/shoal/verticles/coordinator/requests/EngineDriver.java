@@ -96,6 +96,11 @@ public final class EngineDriver {
         driver.feed(new EngineInput.Abort(request, ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
     }
 
+    /** The journal keeps a cancelled answer for its client's return, but none that ends with another code. */
+    void discard(long request) {
+        driver.feed(new EngineInput.Abort(request, ErrorCode.NOT_ALLOWED, ErrorCode.CANCELLED.sentence()));
+    }
+
     public void carryOut(EngineEffect effect) {
         switch (effect) {
             case EngineEffect.Send wish -> stages.send(wish);

@@ -112,7 +112,11 @@ public final class Requests {
         });
         bus.listen(Addresses.CANCEL_GENERATION, wish -> {
             if (running.remove(wish.id()) instanceof Running job) {
-                engine.cancel(job.request());
+                if (wish.discards()) {
+                    engine.discard(job.request());
+                } else {
+                    engine.cancel(job.request());
+                }
             }
         });
     }
@@ -282,7 +286,7 @@ public final class Requests {
             for (PromptProgress prompt : leading.prompts()) {
                 if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos)
                         && System.nanoTime() - sinceNanos >= WORD_MILLIS * 1_000_000) {
-                    bus.tell(Addresses.generation(job), new Local.GenerationNews.Reading(prompt.text()));
+                    bus.tell(Addresses.generation(job), new Local.GenerationNews.Reading(prompt));
                 }
             }
         }

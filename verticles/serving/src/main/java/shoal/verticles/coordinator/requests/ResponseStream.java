@@ -108,6 +108,7 @@ final class ResponseStream implements Consumer<RequestEvent> {
     public void accept(RequestEvent event) {
         switch (event) {
             case RequestEvent.Accepted(Pipeline through) -> accepted.complete(through);
+            case RequestEvent.Started() -> client.accept(Local.GenerationNews.Reading.BEGUN);
             case RequestEvent.PromptRead read -> {
                 cachedTokens = read.cached();
                 if (!read.scores().isEmpty()) {

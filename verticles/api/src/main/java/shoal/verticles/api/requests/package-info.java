@@ -1,0 +1,5 @@
+/** The requests that are open in a swarm, which its owner can list and cancel. */
+@NullMarked
+package shoal.verticles.api.requests;
+
+import org.jspecify.annotations.NullMarked;
