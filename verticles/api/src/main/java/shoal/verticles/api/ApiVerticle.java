@@ -56,6 +56,7 @@ import shoal.verticles.api.routing.Pictures;
 import shoal.verticles.api.routing.ProxyClient;
 import shoal.verticles.api.routing.ProxyServer;
 import shoal.verticles.api.routing.RequestQueues;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
@@ -171,6 +172,7 @@ public final class ApiVerticle extends VerticleBase {
         var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, requests, metrics)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
+        bus.answerLocally(Addresses.INTAKE, intake -> Future.succeededFuture(requests.steer(intake)));
         var visitors = new Visitors(vertx, Visitors.PATIENCE);
         Router router = routes(inner, own, metrics, visitors);
         return listen(

@@ -192,6 +192,15 @@ record StatusRoutes(
 
     /** @param isClient false for a stranger, who learns no name of a machine or a model */
     void health(RoutingContext request, boolean isClient) {
+        if (!models.isOpen()) {
+            Replies.write(
+                    request,
+                    503,
+                    Replies.object()
+                            .put("status", "not ready")
+                            .put("reason", "this machine is shutting down or restarting"));
+            return;
+        }
         models.pictures()
                 .about(request, "")
                 .map(SwarmPicture::health)

@@ -122,7 +122,7 @@ public final class Machine implements AutoCloseable {
     }
 
     private void startInOrder() throws IOException, InterruptedException {
-        atExit = environment.lifetime().atExit("drain", this::stop);
+        atExit = environment.lifetime().atExit("drain", this::exit);
         environment.lifetime().atKill(this::crash);
         SavedTable table = knownPeers();
         profile.links(); // A wrong link is refused before anything starts.
@@ -435,8 +435,7 @@ public final class Machine implements AutoCloseable {
                 || profile.cluster().drainSeconds() == 0) {
             return;
         }
-        environment.lifetime().onSignal("TERM", () -> environment.lifetime().halt(TERMINATED));
-        environment.lifetime().onSignal("INT", () -> environment.lifetime().halt(TERMINATED));
+        haltOnSignal();
         if (holdsLayers()) {
             LOG.info("handing over before it leaves; a second signal ends it at once");
         }
@@ -452,6 +451,25 @@ public final class Machine implements AutoCloseable {
                     .join();
         } catch (RuntimeException late) {
             LOG.warn("left without handing over: {}", late.toString());
+        }
+    }
+
+    private void haltOnSignal() {
+        environment.lifetime().onSignal("TERM", () -> environment.lifetime().halt(TERMINATED));
+        environment.lifetime().onSignal("INT", () -> environment.lifetime().halt(TERMINATED));
+    }
+
+    private void exit() {
+        haltOnSignal();
+        try {
+            if (!inHaste
+                    && running != null
+                    && membership.finishAnswers(
+                            Duration.ofSeconds(profile.cluster().drainSeconds()))) {
+                hurry();
+            }
+        } finally {
+            stop();
         }
     }
 

@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -70,6 +71,11 @@ public interface Membership {
     void beforeRequests(Machine machine, @Nullable ApiVerticle server) throws IOException;
 
     void started(Machine machine) throws IOException;
+
+    /** Waits for the answers that need this machine, at the exit of its process. Returns true if no hand-over is to follow: answers have had their time, or the user gives none. */
+    default boolean finishAnswers(Duration limit) {
+        return false;
+    }
 
     /** The machine is about to end, perhaps in the middle of its start. */
     void closing();

@@ -57,10 +57,17 @@ final class OrderDesk extends VerticleBase {
     private final SwarmBook book;
     private final SwarmView view;
     private final Departure departure;
+    private final Drain drain;
     private final CompletionStage<?> started;
 
     /** @param started completes once the console has said how the start went */
-    OrderDesk(Machine machine, SwarmBook book, SwarmView view, Departure departure, CompletionStage<?> started) {
+    OrderDesk(
+            Machine machine,
+            SwarmBook book,
+            SwarmView view,
+            Departure departure,
+            Drain drain,
+            CompletionStage<?> started) {
         this.machine = machine;
         this.started = started;
         node = machine.running();
@@ -69,6 +76,7 @@ final class OrderDesk extends VerticleBase {
         programs = new ProgramDesk(node.peers(), node.bus(), book);
         this.view = view;
         this.departure = departure;
+        this.drain = drain;
     }
 
     @Override
@@ -103,6 +111,7 @@ final class OrderDesk extends VerticleBase {
             case Order.Appoint(String member) -> named(() -> new Administrator(book).appoint(member));
             case Order.Dismiss(String member) -> named(() -> new Administrator(book).dismiss(member));
             case Order.Leave() -> leave().map(Reply.Left::new);
+            case Order.Drain step -> drain.carryOut(step);
             case Order.People() -> Future.succeededFuture(PeopleDesk.list(book.people()));
             case Order.AddPerson add ->
                 view.page() == null && book.isAdministrator()

@@ -67,9 +67,13 @@ public final class Orders implements AutoCloseable {
 
     /** Blocks until it is carried out. @throws IOException with the process's reason if it is not */
     public <R extends Reply> R give(Order<R> order) throws IOException {
+        return give(order, TIMEOUT);
+    }
+
+    public <R extends Reply> R give(Order<R> order, Duration timeout) throws IOException {
         try {
             Frame answer = Blocking.await(endpoint.connect(target)
-                    .compose(peer -> peer.ask(StreamKind.MEMBERS, OrderCodec.frame(order), TIMEOUT)));
+                    .compose(peer -> peer.ask(StreamKind.MEMBERS, OrderCodec.frame(order), timeout)));
             return OrderCodec.readReply(order, answer);
         } catch (PeerRefusedException refused) {
             throw new IOException(

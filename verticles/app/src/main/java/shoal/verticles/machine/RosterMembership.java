@@ -3,6 +3,7 @@ package shoal.verticles.machine;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.EnumSet;
 import java.util.List;
@@ -58,6 +59,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     final MachineSettings settings;
     final SwarmBook book;
     final Departure departure = new Departure();
+    private volatile @Nullable Drain drain;
     private final Profile chosen;
     private final int port;
     private final Semaphore changes = new Semaphore(0);
@@ -220,7 +222,14 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                 book,
                 () -> StageHost.memoryBytes(started.profile().compute())));
         view = new SwarmView(started, book, page(), settings.software());
-        node.deploy(new OrderDesk(started, book, view, departure, toldStart));
+        var answers = new Drain(started, view);
+        node.deploy(new OrderDesk(started, book, view, departure, answers, toldStart));
+        drain = answers;
+    }
+
+    @Override
+    public boolean finishAnswers(Duration limit) {
+        return drain instanceof Drain answers && answers.beforeExit(limit);
     }
 
     @Override

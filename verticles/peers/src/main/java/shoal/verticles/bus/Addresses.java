@@ -315,6 +315,12 @@ public final class Addresses {
     /** The guard answers whether the work was handed over. */
     public static final Ask<Local.Leave, Boolean> LEAVE = new Ask<>("local.leave");
 
+    /** The HTTP server answers how many requests were open. */
+    public static final Ask<Intake, Integer> INTAKE = new Ask<>("local.intake");
+
+    /** Whether the node gives its layers up, because its machine is about to end. Unlike {@link #LEAVE}, it can be taken back. */
+    public static final Topic<Boolean> DRAIN_LAYERS = new Topic<>("local.drain-layers");
+
     /** What the machine's user asks of {@code up} or {@code join}. {@link CommandBus#give} has the type of the reply. */
     public static final Ask<Order<?>, Reply> ORDER = new Ask<>("local.order");
 

@@ -55,6 +55,13 @@ public sealed interface Order<R extends Reply> {
 
     record Leave() implements Order<Reply.Left> {}
 
+    /**
+     * Makes the machine refuse new requests for a few seconds, so that it can be ended.
+     *
+     * @param last whether the open requests end now
+     */
+    record Drain(boolean last) implements Order<Reply.Unfinished> {}
+
     record People() implements Order<Reply.People> {}
 
     /** @param key whether to make a key at once, and no link */

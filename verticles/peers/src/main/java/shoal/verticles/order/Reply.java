@@ -16,6 +16,9 @@ import tools.jackson.databind.JsonNode;
 public sealed interface Reply {
     record Done() implements Reply {}
 
+    /** @param answers those that still need this machine */
+    record Unfinished(int answers) implements Reply {}
+
     /** @param name of the machine or person that the order has meant */
     record Named(String name) implements Reply {}
 

@@ -51,6 +51,7 @@ public final class GuardVerticle extends VerticleBase {
     private Availability availability = Availability.WORKING;
     private Epoch newest = Epoch.FIRST;
     private int wirePort;
+    private boolean restsForDrain;
     private @Nullable Promise<Boolean> handingOver;
 
     public GuardVerticle(Peers endpoint, CommandBus bus, Profile profile, Role role) {
@@ -63,6 +64,7 @@ public final class GuardVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         bus.answerLocally(Addresses.LEAVE, _ -> handOver(Availability.LEAVING));
+        bus.listen(Addresses.DRAIN_LAYERS, this::drain);
         return layWire().onComplete(_ -> {
             endpoint.onStream(StreamKind.WATCH, this::serve);
             if (role == Role.NODE) {
@@ -159,14 +161,12 @@ public final class GuardVerticle extends VerticleBase {
 
     /** @return whether it was handed over in time, or there was none */
     private Future<Boolean> handOver(Availability next) {
-        availability = next;
-        done(false);
+        announce(next);
         if (watchers.isEmpty()) {
             return Future.succeededFuture(true);
         }
         Promise<Boolean> promise = Promise.promise();
         handingOver = promise;
-        List.copyOf(watchers.entrySet()).forEach(watcher -> answer(watcher.getKey(), watcher.getValue()));
         long timer = vertx.setTimer(Math.max(1, profile.cluster().drainSeconds() * 1000L), _ -> {
             if (promise.tryComplete(false)) {
                 LOG.warn(
@@ -175,6 +175,22 @@ public final class GuardVerticle extends VerticleBase {
             }
         });
         return promise.future().onComplete(_ -> vertx.cancelTimer(timer));
+    }
+
+    /** A drain that is called off does not end a rest that the user has asked for. */
+    private void drain(boolean drains) {
+        if (drains && availability == Availability.WORKING) {
+            restsForDrain = true;
+            announce(Availability.RESTING);
+        } else if (!drains && restsForDrain && availability == Availability.RESTING) {
+            announce(Availability.WORKING);
+        }
+    }
+
+    private void announce(Availability next) {
+        availability = next;
+        done(false);
+        List.copyOf(watchers.entrySet()).forEach(watcher -> answer(watcher.getKey(), watcher.getValue()));
     }
 
     /** A coordinator with an older epoch than another one may give no more work. */
@@ -212,13 +228,12 @@ public final class GuardVerticle extends VerticleBase {
             return;
         }
         LOG.info(rest ? "the owner needs this machine; handing its work over" : "this machine takes work again");
+        restsForDrain = false;
         Future<Boolean> handed;
         if (rest) {
             handed = handOver(Availability.RESTING);
         } else {
-            availability = Availability.WORKING;
-            done(false);
-            List.copyOf(watchers.entrySet()).forEach(watcher -> answer(watcher.getKey(), watcher.getValue()));
+            announce(Availability.WORKING);
             handed = Future.succeededFuture(true);
         }
         handed.onComplete(done ->

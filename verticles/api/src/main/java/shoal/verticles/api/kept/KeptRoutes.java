@@ -134,6 +134,7 @@ public final class KeptRoutes {
                     if (shelf.find(id, user) instanceof KeptAnswer known) {
                         return known;
                     }
+                    models.requireOpen(request);
                     KeptAnswer answer = shelf.add(new KeptAnswer(id, user, transcript));
                     write(answer);
                     return answer;

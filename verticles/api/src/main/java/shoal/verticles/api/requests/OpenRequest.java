@@ -34,6 +34,9 @@ public final class OpenRequest {
     /** Another machine has got the whole request, and lists it too. */
     boolean isHandedOn;
 
+    /** Its client can fetch the rest from another machine. */
+    boolean isResumable;
+
     private final Runnable unlist;
     private final Set<Job> jobs = new LinkedHashSet<>();
 
@@ -72,6 +75,7 @@ public final class OpenRequest {
     /** @param end completes once no other machine would go on with the answer */
     public void recordedBy(Future<?> end) {
         recorded = end;
+        isResumable = true;
     }
 
     /** @param withdraw takes the request back from that machine, and fails the response */
@@ -86,7 +90,7 @@ public final class OpenRequest {
     }
 
     /** Adds a job. @param withdraw ends it, and tells its client the reason */
-    public Job add(Local.Job job, Consumer<String> withdraw) {
+    public Job add(Local.Job job, Consumer<ApiException> withdraw) {
         switch (job) {
             case Local.Embed texts -> textsToEmbed = texts.inputs().size();
             case Local.StartGeneration text ->
@@ -94,6 +98,8 @@ public final class OpenRequest {
                         ? had.progress().tokens().size()
                         : 0;
         }
+        isResumable |=
+                job instanceof Local.StartGeneration text && text.client().form() != null;
         var added = new Job(withdraw);
         jobs.add(added);
         isHandedOn = false;
@@ -102,9 +108,9 @@ public final class OpenRequest {
 
     /** One generation or embedding of the request. */
     public final class Job {
-        private final Consumer<String> withdraw;
+        private final Consumer<ApiException> withdraw;
 
-        private Job(Consumer<String> withdraw) {
+        private Job(Consumer<ApiException> withdraw) {
             this.withdraw = withdraw;
         }
 
@@ -157,7 +163,7 @@ public final class OpenRequest {
         if (jobs.isEmpty() && response != null) {
             response.accept(why);
         }
-        List.copyOf(jobs).forEach(job -> job.withdraw.accept(String.valueOf(why.getMessage())));
+        List.copyOf(jobs).forEach(job -> job.withdraw.accept(why));
         return recorded;
     }
 }

@@ -1,11 +1,14 @@
 package shoal.verticles.api.requests;
 
+import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.bus.Intake;
 
 /**
  * The requests of this machine's clients, and the jobs of machines that are too old to list their own. The client's machine keeps the
@@ -17,7 +20,13 @@ public final class OpenRequests {
 
     private static final int ID_LENGTH = 6;
 
+    private static final String ENDING =
+            "this machine is shutting down or restarting. Ask again shortly, or ask another machine";
+
+    private static final String RETRY_SECONDS = "10";
+
     private final Map<String, OpenRequest> open = new LinkedHashMap<>();
+    private Intake intake = Intake.OPEN;
 
     /** The caller must give it a response or a job, whose end closes it. @param origin null for a client of this machine */
     public OpenRequest open(String user, String file, @Nullable NodeId origin) {
@@ -25,6 +34,36 @@ public final class OpenRequests {
         var request = new OpenRequest(id, user, file, origin, () -> open.remove(id));
         open.put(id, request);
         return request;
+    }
+
+    /** Returns how many requests were open. */
+    public int steer(Intake next) {
+        intake = next;
+        int count = open.size();
+        if (next.phase() == Intake.Phase.CLOSED) {
+            ApiException why = ApiException.notReady(ENDING);
+            all().stream()
+                    .filter(each -> !(each.isResumable && next.withSuccessor().contains(each.file)))
+                    .forEach(each -> each.cancel(why));
+        }
+        return count;
+    }
+
+    public boolean isOpen() {
+        return intake.phase() == Intake.Phase.OPEN;
+    }
+
+    /** @throws ApiException while the machine is about to end */
+    public void requireOpen(RoutingContext request) {
+        if (!isOpen()) {
+            request.response().putHeader("Retry-After", RETRY_SECONDS);
+            throw ApiException.notReady(ENDING);
+        }
+    }
+
+    /** Whether another machine's new job is taken. One that can move to a successor does not keep this machine from ending. */
+    public boolean takesJobs(String file) {
+        return isOpen() || intake.withSuccessor().contains(file);
     }
 
     private String unusedId() {

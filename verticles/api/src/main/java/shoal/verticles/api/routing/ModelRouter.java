@@ -86,6 +86,15 @@ public final class ModelRouter {
         return queues;
     }
 
+    /** @throws ApiException while the machine is about to end */
+    public void requireOpen(RoutingContext request) {
+        requests.requireOpen(request);
+    }
+
+    public boolean isOpen() {
+        return requests.isOpen();
+    }
+
     public OnDemand demand() {
         return demand;
     }
@@ -160,6 +169,7 @@ public final class ModelRouter {
     private Future<Boolean> answer(
             RoutingContext request, ObjectNode body, Route route, Predicate<String> meansDefault, boolean isJob) {
         if (isJob) {
+            requests.requireOpen(request);
             meter.requireTokens(request);
         }
         return pictures.find(request, body.path("model").asString(""), meansDefault)

@@ -13,6 +13,7 @@ import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
+import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.requests.OpenRequest;
 import shoal.verticles.bus.AnswerClock;
 import shoal.verticles.bus.Local;
@@ -105,14 +106,16 @@ public final class OwnedAnswer {
         refuse(ErrorCode.NOT_READY, why);
     }
 
-    private void withdraw(String why) {
+    private void withdraw(ApiException why) {
         if (attempt != null
                 && accepted != null
                 && job instanceof Local.StartGeneration text
                 && text.client().form() != null) {
             attempt.discard();
         }
-        refuse(ErrorCode.CANCELLED, why);
+        refuse(
+                why.code().equals(ApiException.CANCELLED) ? ErrorCode.CANCELLED : ErrorCode.NOT_READY,
+                String.valueOf(why.getMessage()));
     }
 
     private void refuse(ErrorCode code, String why) {

@@ -28,6 +28,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.SameOrigin;
 import shoal.verticles.api.requests.OpenRequest;
@@ -246,6 +247,13 @@ public final class ProxyServer {
                 return;
             }
             Local.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
+            if (!requests.takesJobs(file) && !(job instanceof Local.StartGeneration text && text.resumed() != null)) {
+                // After NOT_READY the job's owner would ask here again and again.
+                tell(new Local.GenerationNews.Broken(
+                        ErrorCode.BUSY,
+                        "the machine that coordinates this model is shutting down or restarting. Ask again shortly"));
+                return;
+            }
             if (!wish.isListed()) {
 
                 listed = requests.open(job.user(), file, stream.peer().id()).add(job, this::withdraw);
@@ -255,11 +263,14 @@ public final class ProxyServer {
         }
 
         /** A bad request is an end after which no version tries another coordinator. */
-        private void withdraw(String why) {
+        private void withdraw(ApiException why) {
+            if (!why.code().equals(ApiException.CANCELLED)) {
+                return; // This machine ends, and the job's owner then looks for another coordinator.
+            }
             if (attempt != null) {
                 attempt.discard();
             }
-            tell(new Local.BadRequest(why));
+            tell(new Local.BadRequest(String.valueOf(why.getMessage())));
         }
 
         private void tell(Local news) {

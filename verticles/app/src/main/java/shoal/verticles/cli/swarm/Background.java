@@ -103,8 +103,8 @@ final class Background {
     }
 
     /** Ends the machine, and starts it with the same options. A service keeps its variables, and a process gets this shell's. Returns whether it runs. */
-    boolean restart() throws IOException, InterruptedException {
-        return restart(lastStart(), OwnProgram.command(environment));
+    boolean restart(Duration limit) throws IOException, InterruptedException {
+        return restart(lastStart(), OwnProgram.command(environment), limit);
     }
 
     /** @param directory null for this process's */
@@ -131,9 +131,12 @@ final class Background {
         return new Start(options, isService, directory.isDirectory() ? directory : null);
     }
 
-    /** @param program a service has its own */
-    boolean restart(Start how, List<String> program) throws IOException, InterruptedException {
-        DownCommand.end(environment, machine);
+    /**
+     * @param program a service has its own
+     * @param limit for the answers that are under way
+     */
+    boolean restart(Start how, List<String> program, Duration limit) throws IOException, InterruptedException {
+        DownCommand.end(environment, machine, limit);
         if (spawned != null) { // Its start has hung before it took the store.
             spawned.descendants().forEach(ProcessHandle::destroyForcibly);
             spawned.destroyForcibly().waitFor();

@@ -333,7 +333,7 @@ public final class ConfigCommand implements Callable<Integer> {
                                 console.readLine("It holds from the next start. Restart Shoal now? [Y/n] "), "n")
                         .strip()
                         .matches("(?i)|y|yes")) {
-            return RestartCommand.restart(environment, running);
+            return RestartCommand.restart(environment, running, WaitOptions.USUAL);
         } else {
             environment.println("It holds from the next start: shoal restart");
         }

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -9,6 +10,7 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.machine.DrainWait;
 import shoal.verticles.machine.Orders;
 import shoal.verticles.service.Restarts;
 
@@ -22,6 +24,9 @@ public final class DownCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    @Mixin
+    private final WaitOptions waiting = new WaitOptions();
+
     private final Environment environment;
 
     DownCommand(Environment environment) {
@@ -31,20 +36,38 @@ public final class DownCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         MachineStore machine = store.find();
-        environment.println("Shoal " + (end(environment, machine) ? "runs here no more" : "did not run here")
-                + ". Start it with: shoal " + machine.command() + " --background");
+        environment.println(
+                "Shoal " + (end(environment, machine, waiting.limit()) ? "runs here no more" : "did not run here")
+                        + ". Start it with: shoal " + machine.command() + " --background");
         return CommandLine.ExitCode.OK;
     }
 
-    /** Waits until others have taken the machine's layers over and it has ended. Returns whether it ran. */
     static boolean end(Environment environment, MachineStore machine) throws IOException, InterruptedException {
-        ProcessHandle process = Orders.process(machine.path()).orElse(null);
-        boolean wouldRestart = Restarts.end(machine.path());
-        if (process == null) {
-            return wouldRestart;
-        }
+        return end(environment, machine, WaitOptions.USUAL);
+    }
 
+    /** Lets the machine's answers finish within the limit, and waits until it has ended. Returns whether it ran. */
+    static boolean end(Environment environment, MachineStore machine, Duration limit)
+            throws IOException, InterruptedException {
         try (var display = new ProgressDisplay(environment)) {
+            if (machine.isRunning()) {
+                display.show("ending");
+                try (Orders orders = machine.orders()) {
+                    DrainWait.await(
+                            order -> orders.give(order, DrainWait.ORDER_TIMEOUT),
+                            limit,
+                            "Ctrl-C keeps Shoal running; shoal down --now ends it at once.",
+                            display::println,
+                            display::show);
+                } catch (IOException unreachable) {
+                    display.println("Not waiting for answers: " + unreachable.getMessage());
+                }
+            }
+            ProcessHandle process = Orders.process(machine.path()).orElse(null);
+            boolean wouldRestart = Restarts.end(machine.path());
+            if (process == null) {
+                return wouldRestart;
+            }
             display.show("ending");
             environment.lifetime().terminate(process);
         }

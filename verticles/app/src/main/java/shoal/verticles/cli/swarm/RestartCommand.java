@@ -1,6 +1,7 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -22,6 +23,9 @@ public final class RestartCommand implements Callable<Integer> {
     @Mixin
     private final SwarmStoreOption store;
 
+    @Mixin
+    private final WaitOptions waiting = new WaitOptions();
+
     private final Environment environment;
 
     RestartCommand(Environment environment) {
@@ -31,11 +35,12 @@ public final class RestartCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        return restart(environment, store.find());
+        return restart(environment, store.find(), waiting.limit());
     }
 
     /** Settings that would keep the machine from starting do not end it. */
-    static int restart(Environment environment, MachineStore machine) throws IOException, InterruptedException {
+    static int restart(Environment environment, MachineStore machine, Duration limit)
+            throws IOException, InterruptedException {
         machine.requireRunning();
         SavedSettings saved = SavedSettings.read(machine.path());
         MachineSettings.read(
@@ -45,6 +50,6 @@ public final class RestartCommand implements Callable<Integer> {
                         "",
                         reader -> new Variables(environment.variables()).applyAround(saved, reader))
                 .checkKeys();
-        return new Background(environment, machine).restart() ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
+        return new Background(environment, machine).restart(limit) ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
     }
 }

@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +37,9 @@ public final class UpgradeCommand implements Callable<Integer> {
     @Mixin
     private final SwarmStoreOption store;
 
+    @Mixin
+    private final WaitOptions waiting = new WaitOptions();
+
     private final Environment environment;
 
     UpgradeCommand(Environment environment) {
@@ -45,6 +49,7 @@ public final class UpgradeCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
+        Duration limit = waiting.limit();
         MachineStore machine = store.find();
         machine.requireRunning();
         if (System.getProperty("os.name").startsWith("Windows")
@@ -67,12 +72,13 @@ public final class UpgradeCommand implements Callable<Integer> {
         }
         var installation = new Installation(home);
         try (FileChannel _ = installation.lock()) {
-            upgrade(machine, installation, newest.getKey(), newest.getValue());
+            upgrade(machine, installation, newest.getKey(), newest.getValue(), limit);
         }
         return CommandLine.ExitCode.OK;
     }
 
-    private void upgrade(MachineStore machine, Installation installation, String from, Reply.Program program)
+    private void upgrade(
+            MachineStore machine, Installation installation, String from, Reply.Program program, Duration limit)
             throws IOException, InterruptedException {
         var background = new Background(environment, machine);
         Background.Start how = background.lastStart();
@@ -96,12 +102,12 @@ public final class UpgradeCommand implements Callable<Integer> {
             }
         });
         environment.println("handing over, and starting Shoal " + program.version() + " …");
-        boolean hasStarted = starts(background, how, linked);
+        boolean hasStarted = starts(background, how, linked, limit);
         undo.cancel();
         if (!hasStarted) {
             installation.use(before);
             environment.println("going back to Shoal " + Version.number() + " …");
-            boolean isBack = background.restart(how, earlier);
+            boolean isBack = background.restart(how, earlier, Duration.ZERO);
             throw new IOException("Shoal " + program.version() + " did not start"
                     + (isBack ? ", so this machine runs " + Version.number() + " again" : ", nor did the earlier one")
                     + ". shoal logs says why.");
@@ -154,10 +160,10 @@ public final class UpgradeCommand implements Callable<Integer> {
         }
     }
 
-    private static boolean starts(Background background, Background.Start how, List<String> program)
+    private static boolean starts(Background background, Background.Start how, List<String> program, Duration limit)
             throws InterruptedException {
         try {
-            return background.restart(how, program);
+            return background.restart(how, program, limit);
         } catch (IOException failed) {
             return false;
         }
