@@ -172,7 +172,7 @@ public final class ApiVerticle extends VerticleBase {
         var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, requests, metrics)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
-        bus.answerLocally(Addresses.INTAKE, intake -> Future.succeededFuture(requests.steer(intake)));
+        bus.answerLocally(Addresses.INTAKE, intake -> requests.steer(vertx, intake));
         var visitors = new Visitors(vertx, Visitors.PATIENCE);
         Router router = routes(inner, own, metrics, visitors);
         return listen(

@@ -21,9 +21,6 @@ import shoal.verticles.order.RequestList;
 record MachineRequests(Vertx vertx, CommandBus bus, SwarmBook book, OpenRequests open) {
     private static final Logger LOG = LoggerFactory.getLogger(MachineRequests.class);
 
-    /** After so many cancellations the event loop serves others. */
-    private static final int BATCH = 100;
-
     /** A machine with a kept answer's copy may be off. It hears of the end when it returns. */
     private static final long COPY_MILLIS = 1000;
 
@@ -35,7 +32,7 @@ record MachineRequests(Vertx vertx, CommandBus bus, SwarmBook book, OpenRequests
         });
     }
 
-    /** The newest go first, so that no queued request starts in a cancelled one's place. @param ofSwarm as for {@link #list} */
+    /** @param ofSwarm as for {@link #list} */
     Future<Reply.Cancelled> cancel(MemberOrder.CancelRequests wish, boolean ofSwarm) {
         String by = ofSwarm ? "the swarm's owner" : "the user of " + book.name();
         var ends = new ArrayList<Future<?>>();
@@ -44,8 +41,8 @@ record MachineRequests(Vertx vertx, CommandBus bus, SwarmBook book, OpenRequests
                                 && matches(wish.model(), rows.model(each))
                                 && matches(wish.who(), rows.who(each)))
                         .toList())
-                .compose(chosen ->
-                        cancel(chosen, chosen.size(), ApiException.cancelled(by + " has cancelled this request"), ends))
+                .compose(chosen -> open.cancel(
+                        vertx, chosen, ApiException.cancelled(by + " has cancelled this request"), ends::add))
                 .compose(_ -> Future.join(ends)
                         .timeout(COPY_MILLIS, TimeUnit.MILLISECONDS)
                         .otherwiseEmpty())
@@ -55,16 +52,6 @@ record MachineRequests(Vertx vertx, CommandBus bus, SwarmBook book, OpenRequests
                     }
                     return new Reply.Cancelled(ends.size());
                 });
-    }
-
-    private Future<Void> cancel(List<OpenRequest> chosen, int count, ApiException why, List<Future<?>> ends) {
-        int rest = Math.max(0, count - BATCH);
-        for (OpenRequest request : chosen.subList(rest, count).reversed()) {
-            if (open.has(request)) {
-                ends.add(request.cancel(why));
-            }
-        }
-        return rest == 0 ? Future.succeededFuture() : vertx.timer(1).compose(_ -> cancel(chosen, rest, why, ends));
     }
 
     private static boolean matches(@Nullable String typed, String value) {

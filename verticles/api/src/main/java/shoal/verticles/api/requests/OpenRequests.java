@@ -1,10 +1,13 @@
 package shoal.verticles.api.requests;
 
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
 import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.ApiException;
@@ -25,6 +28,9 @@ public final class OpenRequests {
 
     private static final String RETRY_SECONDS = "10";
 
+    /** After so many cancellations the event loop serves others. */
+    private static final int BATCH = 100;
+
     private final Map<String, OpenRequest> open = new LinkedHashMap<>();
     private Intake intake = Intake.OPEN;
 
@@ -36,17 +42,34 @@ public final class OpenRequests {
         return request;
     }
 
-    /** Returns how many requests were open. */
-    public int steer(Intake next) {
+    /** Completes with how many requests were open. */
+    public Future<Integer> steer(Vertx vertx, Intake next) {
         intake = next;
         int count = open.size();
-        if (next.phase() == Intake.Phase.CLOSED) {
-            ApiException why = ApiException.notReady(ENDING);
-            all().stream()
-                    .filter(each -> !(each.isResumable && next.withSuccessor().contains(each.file)))
-                    .forEach(each -> each.cancel(why));
+        List<OpenRequest> ending = next.phase() != Intake.Phase.CLOSED
+                ? List.of()
+                : open.values().stream()
+                        .filter(each ->
+                                !(each.isResumable && next.withSuccessor().contains(each.file)))
+                        .toList();
+        return cancel(vertx, ending, ApiException.notReady(ENDING), _ -> {}).map(count);
+    }
+
+    /**
+     * The newest go first, so that no queued request starts in a cancelled one's place.
+     *
+     * @param ends gets the result of each {@link OpenRequest#cancel}
+     */
+    Future<Void> cancel(Vertx vertx, List<OpenRequest> chosen, ApiException why, Consumer<Future<?>> ends) {
+        int rest = Math.max(0, chosen.size() - BATCH);
+        for (OpenRequest request : chosen.subList(rest, chosen.size()).reversed()) {
+            if (open.containsKey(request.id)) {
+                ends.accept(request.cancel(why));
+            }
         }
-        return count;
+        return rest == 0
+                ? Future.succeededFuture()
+                : vertx.timer(1).compose(_ -> cancel(vertx, chosen.subList(0, rest), why, ends));
     }
 
     public boolean isOpen() {
@@ -77,9 +100,5 @@ public final class OpenRequests {
     /** The oldest comes first. */
     List<OpenRequest> all() {
         return List.copyOf(open.values());
-    }
-
-    boolean has(OpenRequest request) {
-        return open.containsKey(request.id);
     }
 }
