@@ -31,6 +31,7 @@ import shoal.verticles.api.http.Failures;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Keys;
+import shoal.verticles.api.http.PacedRequests;
 import shoal.verticles.api.http.RequestBudget;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RouteRights;
@@ -174,7 +175,7 @@ public final class ApiVerticle extends VerticleBase {
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
         bus.answerLocally(Addresses.INTAKE, intake -> requests.steer(vertx, intake));
         var visitors = new Visitors(vertx, Visitors.PATIENCE);
-        Router router = routes(inner, own, metrics, visitors);
+        var router = new PacedRequests(vertx, routes(inner, own, metrics, visitors));
         return listen(
                         visitors.server(new HttpServerOptions(), settings.isLoopback())
                                 .requestHandler(router),

@@ -184,7 +184,7 @@ public final class Keys {
                                 + ". The swarm's owner makes one with: shoal people add NAME --key");
     }
 
-    private static String addressOf(HttpServerRequest http) {
+    static String addressOf(HttpServerRequest http) {
         return http.remoteAddress() == null
                 ? ""
                 : String.valueOf(http.remoteAddress().hostAddress());
