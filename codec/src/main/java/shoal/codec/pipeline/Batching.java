@@ -34,6 +34,9 @@ final class Batching {
     /** Answers that are too short to be measured delay a prompt by at most this many steps. */
     private static final int MOST_UNMEASURED = 4;
 
+    /** A user with so many running requests is a program that wants them all done, more than each answer at a steady pace. */
+    private static final int BULK = 2 * FairQueue.FEW;
+
     private final AdmittedSequences admitted;
     private final CostModel cost;
     private final Speculation speculation;
@@ -273,6 +276,9 @@ final class Batching {
                         (Sequence sequence) -> isUrgent(sequence) ? sequence.unsent() : Integer.MAX_VALUE)
                 .thenComparing(sequence -> !sequence.precedes)
                 .thenComparingLong(sequence -> lastPart.getOrDefault(sequence.user, 0L)));
+        if (prefillInBulk(ready)) {
+            return;
+        }
         boolean answering = decoding > 0 || ready.stream().anyMatch(Sequence::decodesSoon);
         for (Sequence sequence : ready) {
             int tokens =
@@ -285,6 +291,38 @@ final class Batching {
                 return;
             }
         }
+    }
+
+    /**
+     * While one user has many requests and nobody else has any, their short prompts go whole, several in a micro-batch. In small chunks
+     * they would feed only a few answers at a time, and each step would read all weights for those few.
+     */
+    private boolean prefillInBulk(List<Sequence> ready) {
+        if (admitted.active().size() < BULK || !admitted.queue.hasOneUser()) {
+            return false;
+        }
+        int left = MOST_CHUNK / stages;
+        for (Sequence sequence : ready) {
+            int tokens = sequence.unsent();
+            if (tokens == 0 || sequences.contains(sequence)) {
+                continue;
+            }
+            if (tokens
+                            > Math.min(
+                                    hasPart ? left : MOST_CHUNK,
+                                    Math.min(room, bounds.applyAsInt(sequence.id()) - sequence.dispatched))
+                    || slices.size() == Slice.MAX_SLICES
+                    || !sequence.scores.areComplete()
+                    || !sequence.request.pictures().isEmpty()) {
+                break; // The prompt keeps its turn.
+            }
+            add(sequence, snapshots.forWork(sequence, slice(sequence, tokens)));
+            sequence.partTurn = turn;
+            left -= tokens;
+            hasPart = true;
+            stepMicros = 0; // The time of this micro-batch tells nothing about one chunk.
+        }
+        return hasPart;
     }
 
     /** A resumed answer's client waits in mid-sentence. So it goes first, like a refill, unless it is so long that others should not queue behind it. */

@@ -51,6 +51,10 @@ final class FairQueue {
         return requests.getOrDefault(one, 0) >= requests.getOrDefault(other, 0) + FEW;
     }
 
+    boolean hasOneUser() {
+        return requests.size() == 1;
+    }
+
     boolean isCrowded(String user) {
         return requests.size() > 1 && requestCounts.max() >= requests.getOrDefault(user, 0) + FEW;
     }
