@@ -2,8 +2,8 @@
 #include "shoal.h"
 
 /* Two panels of the type that needs most: Q2_K's. */
-/* A panel of 16 rows of floats is the largest. Two quantised ones take at most 56 bytes for each column. */
-int64_t shoal_scratch_bytes(int32_t columns) { return 16 * (int64_t)sizeof(float) * columns; }
+/* Two panels of 16 rows of floats are the largest. Two quantised ones take at most 56 bytes for each column. */
+int64_t shoal_scratch_bytes(int32_t columns) { return 2 * 16 * (int64_t)sizeof(float) * columns; }
 
 int64_t shoal_packed_bytes(int32_t width, int32_t tokens) {
     size_t as_rows = tokens <= MOST_ROW_TOKENS ? token_bytes(width) * tokens : 0;

@@ -1,14 +1,15 @@
 /*
- * F32, F16 and BF16 weights times many tokens, on AVX2. Sixteen rows are widened once, and transposed, so that vectors go along the rows.
+ * F32, F16 and BF16 weights times many tokens, on x86. Sixteen rows are widened once, and transposed, so that vectors go along the rows.
  * The 16 lanes of the sum's order are then added up one after the other. That gives the bits of floats.h, without its conversions in the
- * inner loop and its horizontal sums. With AVX-512 it is hardly faster, and on ARM it has not been measured.
+ * inner loop and its horizontal sums. On ARM it has not been measured.
  */
+#include "shoal.h"
 
 /*
  * Tokens of a tile, whose sums fill the registers; the fewest that pay for the transposing; the columns of a run, whose activations stay
  * in L1 for all 16 lanes.
  */
-enum { FLOAT_PANEL_TOKENS = 6, FLOAT_PANEL_LEAST = 32, FLOAT_RUN = 384 };
+enum { FLOAT_PANEL_TOKENS = 6, FLOAT_PANEL_LEAST = 48, FLOAT_RUN = 384 };
 
 /* The vectors of a lane lie together, in the order of their columns. */
 INLINE void pack_float_run(int type, const uint8_t *const rows[16], int first, int steps, f16s *run) {
@@ -34,59 +35,78 @@ INLINE void pack_float_run(int type, const uint8_t *const rows[16], int first, i
 
 INLINE int float_steps(int columns, int first) { return (columns - first < FLOAT_RUN ? columns - first : FLOAT_RUN) / 16; }
 
-static __attribute__((noinline)) void multiply_float_panel(const f16s *panel, int columns, const float *x, float *out, int out_stride) {
-    f16s lanes[16][FLOAT_PANEL_TOKENS];
-    for (int first = 0; first < columns; first += FLOAT_RUN) {
-        int steps = float_steps(columns, first);
-        const float *next = x + (first + FLOAT_RUN < columns ? first + FLOAT_RUN : FLOAT_PANEL_TOKENS * columns);
-        for (int lane = 0; lane < 16; lane++) {
-            const float *values = x + first + lane, *ahead = next + (size_t)(lane * FLOAT_PANEL_TOKENS / 16) * columns;
-            f16s sums[FLOAT_PANEL_TOKENS];
-#pragma GCC unroll 6
-            for (int t = 0; t < FLOAT_PANEL_TOKENS; t++) {
-                sums[t] = first == 0 ? f_zero() : f_load(&lanes[lane][t]);
-            }
-#pragma GCC unroll 2
-            for (int step = 0; step < steps; step++) {
-                f16s weights = f_load(panel++);
-                _mm_prefetch((const char *)(ahead + 16 * step), _MM_HINT_T1);
-#pragma GCC unroll 6
-                for (int t = 0; t < FLOAT_PANEL_TOKENS; t++) {
-                    sums[t] = f_fma(weights, f_all(values[(size_t)t * columns + 16 * step]), sums[t]);
-                }
-            }
-#pragma GCC unroll 6
-            for (int t = 0; t < FLOAT_PANEL_TOKENS; t++) {
-                f_store((float *)&lanes[lane][t], sums[t]);
-            }
-        }
+/* A tile of tokens times two vectors of rows, which lie APART floats from each other. V: the vector's type. MM: its intrinsics' prefix. */
+#define FLOAT_TILE(NAME, V, MM, APART)                                                                                             \
+    static __attribute__((noinline)) void NAME(const float *panel, int columns, const float *x, float *out, int out_stride) {      \
+        V lanes[16][2 * FLOAT_PANEL_TOKENS];                                                                                       \
+        for (int first = 0; first < columns; first += FLOAT_RUN) {                                                                 \
+            int steps = float_steps(columns, first);                                                                               \
+            const float *next = x + (first + FLOAT_RUN < columns ? first + FLOAT_RUN : FLOAT_PANEL_TOKENS * columns);              \
+            for (int lane = 0; lane < 16; lane++) {                                                                                \
+                const float *values = x + first + lane, *ahead = next + (size_t)(lane * FLOAT_PANEL_TOKENS / 16) * columns;        \
+                V sums[2 * FLOAT_PANEL_TOKENS];                                                                                    \
+                _Pragma("GCC unroll 12") for (int i = 0; i < 2 * FLOAT_PANEL_TOKENS; i++) {                                        \
+                    sums[i] = first == 0 ? MM##_setzero_ps() : lanes[lane][i];                                                     \
+                }                                                                                                                  \
+                _Pragma("GCC unroll 2") for (int step = 0; step < steps; step++, panel += 16) {                                    \
+                    V low = MM##_loadu_ps(panel), high = MM##_loadu_ps(panel + (APART));                                           \
+                    _mm_prefetch((const char *)(ahead + 16 * step), _MM_HINT_T1);                                                  \
+                    _Pragma("GCC unroll 6") for (int t = 0; t < FLOAT_PANEL_TOKENS; t++) {                                         \
+                        V value = MM##_set1_ps(values[(size_t)t * columns + 16 * step]);                                           \
+                        sums[2 * t] = MM##_fmadd_ps(low, value, sums[2 * t]);                                                      \
+                        sums[2 * t + 1] = MM##_fmadd_ps(high, value, sums[2 * t + 1]);                                             \
+                    }                                                                                                              \
+                }                                                                                                                  \
+                _Pragma("GCC unroll 12") for (int i = 0; i < 2 * FLOAT_PANEL_TOKENS; i++) { lanes[lane][i] = sums[i]; }            \
+            }                                                                                                                      \
+        }                                                                                                                          \
+        for (int i = 0; i < 2 * FLOAT_PANEL_TOKENS; i++) {                                                                         \
+            V fours[4]; /* The order is that of f_tree. */                                                                         \
+            _Pragma("GCC unroll 4") for (int l = 0; l < 4; l++) {                                                                  \
+                fours[l] = (lanes[l][i] + lanes[l + 8][i]) + (lanes[l + 4][i] + lanes[l + 12][i]);                                 \
+            }                                                                                                                      \
+            MM##_storeu_ps(out + (size_t)(i / 2) * out_stride + i % 2 * sizeof(V) / 4, (fours[0] + fours[2]) + (fours[1] + fours[3])); \
+        }                                                                                                                          \
     }
-    for (int t = 0; t < FLOAT_PANEL_TOKENS; t++) {
-        f16s fours[4]; /* The order is that of f_tree. */
-#pragma GCC unroll 4
-        for (int i = 0; i < 4; i++) {
-            fours[i] = f_add(f_add(lanes[i][t], lanes[i + 8][t]), f_add(lanes[i + 4][t], lanes[i + 12][t]));
-        }
-        f_store(out + (size_t)t * out_stride, f_add(f_add(fours[0], fours[2]), f_add(fours[1], fours[3])));
-    }
-}
+
+FLOAT_TILE(multiply_float_panel, __m256, _mm256, 8)
+
+/* Floats need no VNNI, so Skylake's AVX-512 serves them at the level of AVX2. Only GCC is relied on to switch it on for one function. */
+#if defined(__AVX512F__) || (defined(__linux__) && !defined(__clang__))
+#define FLOAT_PANEL_PAIRS
+#ifndef __AVX512F__
+__attribute__((target("avx512f")))
+#endif
+FLOAT_TILE(multiply_two_float_panels, __m512, _mm512, 16 * columns)
+#endif
 
 /* Multiplies the first rows, if panels pay, and returns how many. */
 INLINE int multiply_float_panels(int type, const uint8_t *w, int rows, int columns, const float *x, int tokens, float *out, int out_stride,
-                                 f16s *panel) {
+                                 f16s *panels) {
     int done = 0;
-    for (; tokens >= FLOAT_PANEL_LEAST && columns % 16 == 0 && done + 16 <= rows; done += 16) {
-        const uint8_t *starts[16];
-        for (int r = 0; r < 16; r++) {
-            starts[r] = w + (size_t)(done + r) * columns * (type == F32 ? 4 : 2);
+    while (tokens >= FLOAT_PANEL_LEAST && columns % 16 == 0 && done + 16 <= rows) {
+        int count = 1;
+        void (*tile)(const float *, int, const float *, float *, int) = multiply_float_panel;
+#ifdef FLOAT_PANEL_PAIRS
+        if (shoal_has_avx512 && done + 32 <= rows) {
+            count = 2;
+            tile = multiply_two_float_panels;
         }
-        for (int first = 0; first < columns; first += FLOAT_RUN) {
-            pack_float_run(type, starts, first, float_steps(columns, first), panel + first);
+#endif
+        for (int p = 0; p < count; p++) {
+            const uint8_t *starts[16];
+            for (int r = 0; r < 16; r++) {
+                starts[r] = w + (size_t)(done + 16 * p + r) * columns * (type == F32 ? 4 : 2);
+            }
+            for (int first = 0; first < columns; first += FLOAT_RUN) {
+                pack_float_run(type, starts, first, float_steps(columns, first), panels + p * columns + first);
+            }
         }
         for (int t = 0; t < tokens; t += FLOAT_PANEL_TOKENS) {
             size_t at = t + FLOAT_PANEL_TOKENS <= tokens ? t : tokens - FLOAT_PANEL_TOKENS; /* The last tile overlaps the one before. */
-            multiply_float_panel(panel, columns, x + at * columns, out + at * out_stride + done, out_stride);
+            tile((const float *)panels, columns, x + at * columns, out + at * out_stride + done, out_stride);
         }
+        done += 16 * count;
     }
     return done;
 }

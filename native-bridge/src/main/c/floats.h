@@ -1,6 +1,6 @@
 /* F32, F16 and BF16 weights: column c goes to lane c mod 16, so vectors go along the columns; several rows and tokens share loads. */
 #include "blocks.h"
-#if defined(__x86_64__) && !defined(__AVX512F__)
+#ifdef __x86_64__
 #define FLOAT_PANELS
 #include "float_panels.h"
 #endif

@@ -41,7 +41,7 @@ int32_t shoal_version(void) { return SHOAL_VERSION; }
 #if defined(__x86_64__)
 #include <cpuid.h>
 
-int shoal_is_zen4;
+int shoal_is_zen4, shoal_has_avx512;
 
 /* Zen 3 has the same family, 0x19, but no AVX-512. */
 static __attribute__((constructor)) void look_for_zen4(void) {
@@ -59,6 +59,11 @@ static int system_keeps(uint32_t state) {
     uint32_t low, high;
     __asm__("xgetbv" : "=a"(low), "=d"(high) : "c"(0));
     return (low & state) == state;
+}
+
+static __attribute__((constructor)) void look_for_avx512(void) {
+    uint32_t a, b, c, d;
+    shoal_has_avx512 = __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & 1u << 16) && system_keeps(0xe6);
 }
 
 static uint32_t runnable(void) {

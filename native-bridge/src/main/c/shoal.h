@@ -137,6 +137,9 @@ extern __attribute__((visibility("hidden"))) const struct codebook_entries {
 /* Whether a CPU with AVX-512 is AMD's Zen 4. It is set when the library is loaded. */
 extern __attribute__((visibility("hidden"))) int shoal_is_zen4;
 
+/* Whether AVX-512 F runs here, with or without VNNI. */
+extern __attribute__((visibility("hidden"))) int shoal_has_avx512;
+
 /* One level's functions. */
 struct level {
     void (*pack)(int layout, const float *x, int width, int tokens, int from, int to, int powers, void *packed);

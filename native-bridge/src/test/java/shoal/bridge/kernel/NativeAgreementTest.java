@@ -103,7 +103,8 @@ class NativeAgreementTest {
                 .distinct()
                 .toArray()) {
             for (int rows : coded ? new int[] {1, 35} : new int[] {1, 4, 16, 17, 35}) {
-                for (int tokens : coded ? new int[] {1, 2, 9} : TOKENS) {
+                for (int tokens :
+                        coded ? new int[] {1, 2, 9} : block == 1 && columns > 259 ? new int[] {47, 48, 53} : TOKENS) {
                     try (Arena arena = Arena.ofConfined()) {
                         var weights = new HostWeights(
                                 type,

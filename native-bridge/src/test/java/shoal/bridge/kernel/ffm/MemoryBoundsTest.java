@@ -30,7 +30,7 @@ class MemoryBoundsTest {
     private static final int PRIVATE_AND_ANONYMOUS = 0x22;
 
     /** Some tokens by rows or in bands, then tiles of every size, a last one that is not full, and more than one. */
-    private static final int[] TOKENS = {1, 2, 4, 5, 7, 8, 10, 12, 13, 27, 33};
+    private static final int[] TOKENS = {1, 2, 4, 5, 7, 8, 10, 12, 13, 27, 49};
 
     static List<InstructionSet> levels() {
         return NativeLibrary.get() instanceof NativeLibrary.Loaded library
