@@ -273,7 +273,7 @@ public final class Machine implements AutoCloseable {
             tellLinks(link -> LOG.info("[TORRENT] {}  {}", link.label(), link.toMagnet()));
         }
         if (server != null) {
-            now.deploy(server);
+            now.deploy(now.peers().apart(server));
             api = server.baseUrl();
         }
         if (profile.health().port() instanceof Integer port) {

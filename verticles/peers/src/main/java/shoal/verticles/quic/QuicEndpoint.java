@@ -513,6 +513,15 @@ public final class QuicEndpoint implements Peers {
         return new Beside(vertx, loop.nettyEventLoop(), verticle);
     }
 
+    /** The opposite of {@link #beside}, for a verticle whose bursts of work must delay no heartbeat and no token. */
+    public Deployable apart(Deployable verticle) {
+        var next = vertx.nettyEventLoopGroup().next();
+        return new Beside(
+                vertx,
+                next.equals(loop.nettyEventLoop()) ? vertx.nettyEventLoopGroup().next() : next,
+                verticle);
+    }
+
     @Override
     public void onStream(StreamKind kind, Consumer<FrameStream> handler) {
         accept(kind, new Acceptors.Acceptor(vertx.getOrCreateContext(), null, handler));
