@@ -17,7 +17,9 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -46,6 +48,11 @@ final class VisitorsTest {
                 request.response().closeHandler(null).end(Buffer.buffer(new byte[32 << 20]));
             }
         });
+        router.route("/slow").handler(request -> {
+            visitors.release(request.request().connection());
+            vertx.setTimer(10_000, _ -> request.end("late"));
+        });
+        router.post("/echo").handler(request -> request.request().body().onSuccess(request::end));
         router.get("/open").handler(request -> request.end());
         router.get("/large")
                 .handler(request -> request.response()
@@ -53,7 +60,7 @@ final class VisitorsTest {
                         .setChunked(true)
                         .write(Buffer.buffer(new byte[32 << 20])));
         port = visitors.server(new HttpServerOptions(), speaksHttp2)
-                .requestHandler(router)
+                .requestHandler(new PacedRequests(vertx, router))
                 .listen(0, "127.0.0.1")
                 .await()
                 .actualPort();
@@ -116,7 +123,7 @@ final class VisitorsTest {
     @Test
     void aClientWithAKeyEndsIfItStopsReadingOrSendingButNotIfItRests() throws Exception {
         speaksHttp2 = true;
-        serve(Duration.ofSeconds(1));
+        serve(Duration.ofSeconds(3));
         Socket resting = get(connect(), "/key");
         get(connect(), "/key/large");
         connect()
@@ -125,15 +132,51 @@ final class VisitorsTest {
                         .getBytes(StandardCharsets.US_ASCII));
         HttpClient http2 = HttpClient.newHttpClient();
         try {
-            var unread = http2.send(
-                    HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/key/large"))
-                            .build(),
-                    HttpResponse.BodyHandlers.ofInputStream());
+            var unread = http2.send(to("/key/large").build(), HttpResponse.BodyHandlers.ofInputStream());
             assertEquals(HttpClient.Version.HTTP_2, unread.version());
             closed.acquire(3);
         } finally {
             http2.shutdownNow();
         }
         get(resting, "/key");
+    }
+
+    @Test
+    void aClientThatOnlyWaitsStays() {
+        speaksHttp2 = true;
+        serve(Duration.ofSeconds(3));
+        var answers = new ArrayList<CompletableFuture<HttpResponse<String>>>();
+        for (HttpClient.Version version : HttpClient.Version.values()) {
+            for (HttpRequest request : List.of(to("/slow").build(), post("/slow", "{}"))) {
+                HttpClient http = HttpClient.newBuilder().version(version).build();
+                answers.add(http.sendAsync(request, HttpResponse.BodyHandlers.ofString())
+                        .whenComplete((_, _) -> http.shutdown()));
+            }
+        }
+        answers.forEach(answer -> assertEquals("late", answer.join().body()));
+    }
+
+    @Test
+    void aPacedBurstOnOneConnectionKeepsItsBodies() throws Exception {
+        speaksHttp2 = true;
+        serve(Duration.ofHours(1));
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            http.send(to("/key").build(), HttpResponse.BodyHandlers.discarding());
+            var answers = IntStream.range(0, 90)
+                    .mapToObj(number -> http.sendAsync(
+                            post("/echo", "x".repeat(100 * number)), HttpResponse.BodyHandlers.ofString()))
+                    .toList();
+            for (int number = 0; number < answers.size(); number++) {
+                assertEquals(100 * number, answers.get(number).get().body().length());
+            }
+        }
+    }
+
+    private HttpRequest.Builder to(String path) {
+        return HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path));
+    }
+
+    private HttpRequest post(String path, String body) {
+        return to(path).POST(HttpRequest.BodyPublishers.ofString(body)).build();
     }
 }

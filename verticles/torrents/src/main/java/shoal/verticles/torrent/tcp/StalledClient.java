@@ -66,9 +66,9 @@ public final class StalledClient extends ChannelInboundHandlerAdapter {
         forgetIfRead();
     }
 
-    /** An idle connection must not keep its last request's body. */
+    /** An idle connection must not keep its last request's body. In HTTP/2 a request may also be withdrawn half sent. */
     private void forgetIfRead() {
-        request = request != null && request.isEnded() ? null : request;
+        request = request != null && (request.isEnded() || request.response().closed()) ? null : request;
     }
 
     private void look(Channel channel) {
