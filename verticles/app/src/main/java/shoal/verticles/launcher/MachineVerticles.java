@@ -155,7 +155,8 @@ final class MachineVerticles {
         }
         all.add(new CommandVerticle(quic, bus, profile, role, files, offer(), software));
         if (machine.has(Part.COORDINATOR) || machine.has(Part.COMPUTE)) {
-            all.add(new GuardVerticle(quic, bus, profile, role));
+            // On the HTTP server's loop, heartbeats would wait behind a crowd.
+            all.add(quic.beside(new GuardVerticle(quic, bus, profile, role)));
         }
         return all;
     }
