@@ -10,6 +10,7 @@ import java.util.function.LongToIntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.wire.Slice;
 
 /**
@@ -33,9 +34,6 @@ final class Batching {
 
     /** Answers that are too short to be measured delay a prompt by at most this many steps. */
     private static final int MOST_UNMEASURED = 4;
-
-    /** A user with so many running requests is a program that wants them all done, more than each answer at a steady pace. */
-    private static final int BULK = 2 * FairQueue.FEW;
 
     private final AdmittedSequences admitted;
     private final CostModel cost;
@@ -298,7 +296,7 @@ final class Batching {
      * they would feed only a few answers at a time, and each step would read all weights for those few.
      */
     private boolean prefillInBulk(List<Sequence> ready) {
-        if (admitted.active().size() < BULK || !admitted.queue.hasOneUser()) {
+        if (admitted.active().size() < QueueLimits.CROWD || !admitted.queue.hasOneUser()) {
             return false;
         }
         int left = MOST_CHUNK / stages;

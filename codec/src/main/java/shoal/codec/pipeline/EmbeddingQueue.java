@@ -13,6 +13,7 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
+import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TextBatchHead;
@@ -134,7 +135,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
 
     private void submit(Input.Submit submitted, long nowNanos) {
         boolean isOnly = !turns.has(submitted.user());
-        if (requests.size() >= settings.maxRequests() + (isOnly ? Scheduler.RESERVE : 0)) {
+        if (requests.size() >= settings.maxRequests() + (isOnly ? QueueLimits.RESERVE : 0)) {
             effects.add(new Effect.Fail(
                     submitted.request(),
                     ErrorCode.BUSY,

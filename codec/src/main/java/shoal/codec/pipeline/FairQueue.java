@@ -6,14 +6,13 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.pipeline.QueueLimits;
 
 /**
  * The sequences that wait for admission. The user with the fewest running sequences goes next, and among equals the one
  * that has waited longest. Preempted and resumed sequences go before all others, but for users whom theirs {@link #crowds}.
  */
 final class FairQueue {
-    /** A chat program sends up to so many requests at once, for a title and the like. */
-    static final int FEW = 4;
 
     /** The last sequence that a user has under way gives way to others so often, and then runs to its end. */
     private static final int MOST_PASSED_OVER = 4;
@@ -48,7 +47,7 @@ final class FairQueue {
 
     /** Whether one user has so many more requests than another that they give way to the other's. */
     boolean crowds(String one, String other) {
-        return requests.getOrDefault(one, 0) >= requests.getOrDefault(other, 0) + FEW;
+        return requests.getOrDefault(one, 0) >= requests.getOrDefault(other, 0) + QueueLimits.FEW;
     }
 
     boolean hasOneUser() {
@@ -56,7 +55,7 @@ final class FairQueue {
     }
 
     boolean isCrowded(String user) {
-        return requests.size() > 1 && requestCounts.max() >= requests.getOrDefault(user, 0) + FEW;
+        return requests.size() > 1 && requestCounts.max() >= requests.getOrDefault(user, 0) + QueueLimits.FEW;
     }
 
     int waiting(String user) {
@@ -88,7 +87,7 @@ final class FairQueue {
     /** Returns the next sequence, or null. */
     @Nullable Sequence peek() {
         Sequence first = firstAgain();
-        if (first != null && requests.getOrDefault(first.user, 0) <= FEW) {
+        if (first != null && requests.getOrDefault(first.user, 0) <= QueueLimits.FEW) {
             return first;
         }
         SequencedSet<Sequence> best = null;

@@ -23,6 +23,7 @@ import shoal.codec.base.TimeLeft;
 import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
 import shoal.codec.internal.Internal;
+import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -67,9 +68,6 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** The most micro-batches that are sent before the canary has returned. */
     private static final int MAX_AHEAD = 32;
-
-    /** A full queue has so many more places for users with few requests, so that another user cannot lock them out. */
-    static final int RESERVE = 64;
 
     /**
      * One generation.
@@ -734,8 +732,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 : settings.maxActive() - admitted.active().size();
         int excess = admitted.queue.size() - startsLater - settings.maxQueued();
         boolean hasReserve = excess > 0
-                && excess <= RESERVE
-                && admitted.queue.waiting(sequence.user) <= FairQueue.FEW
+                && excess <= QueueLimits.RESERVE
+                && admitted.queue.waiting(sequence.user) <= QueueLimits.FEW
                 && admitted.queue.isCrowded(sequence.user);
         if (!sequence.active && !sequence.over && excess > 0 && !hasReserve) {
             fail(

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.pipeline.Scheduler.Input;
 
 /** Answers that lack pages, or a place in the queue. */
@@ -93,10 +94,10 @@ class SchedulerRoomTest {
     void aFullQueueHasAFewPlacesForEachOtherUser() {
         IntStream.rangeClosed(1, 20).forEach(session -> stages.submit(session, 1, 9));
         IntStream.range(30, 40).forEach(session -> stages.feed(new Input.Submit(request(session, 1, 9, "ann"))));
-        assertEquals(16 + FairQueue.FEW, scheduler.size());
+        assertEquals(16 + QueueLimits.FEW, scheduler.size());
         IntStream.range(40, 140)
                 .forEach(session -> stages.feed(new Input.Submit(request(session, 1, 9, "guest " + session))));
-        assertEquals(16 + Scheduler.RESERVE, scheduler.size());
+        assertEquals(16 + QueueLimits.RESERVE, scheduler.size());
     }
 
     @Test

@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.pipeline.QueueLimits;
 
 /**
  * One machine's requests for one model. A window of them is under way, and the rest wait here, where they cost nothing. A request that is
@@ -23,12 +24,6 @@ public final class RequestQueue<T> {
 
     /** All users together have so many windows. Beyond that they take turns. */
     private static final int WINDOWS = 4;
-
-    /** A full queue has so many more places for users with few requests, so that another user cannot lock them out. */
-    private static final int RESERVE = 64;
-
-    /** A chat program sends up to so many requests at once. */
-    private static final int FEW = 4;
 
     private final class User {
         final String name;
@@ -72,8 +67,8 @@ public final class RequestQueue<T> {
      */
     public boolean offer(T request, String name, int jobs) {
         int own = users.get(name) instanceof User known ? known.requests : 0;
-        boolean isCrowdedOut = own < FEW && size() - own >= own + FEW;
-        if (size() >= capacity + (isCrowdedOut ? RESERVE : 0)) {
+        boolean isCrowdedOut = own < QueueLimits.FEW && size() - own >= own + QueueLimits.FEW;
+        if (size() >= capacity + (isCrowdedOut ? QueueLimits.RESERVE : 0)) {
             return false;
         }
         User user = users.computeIfAbsent(name, User::new);

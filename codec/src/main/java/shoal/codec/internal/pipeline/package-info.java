@@ -1,0 +1,5 @@
+/** The decisions about scheduling that are not released. */
+@NullMarked
+package shoal.codec.internal.pipeline;
+
+import org.jspecify.annotations.NullMarked;
