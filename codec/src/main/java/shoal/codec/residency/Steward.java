@@ -33,6 +33,7 @@ final class Steward {
     private final long boot;
     private final LastUses uses;
     private final Replicas replicas = new Replicas();
+    private final CrowdTurns turns = new CrowdTurns();
 
     /** The kept models that are to be loaded unasked: new ones at once, and those that have made room when it is free again. */
     private final Set<String> owed = new LinkedHashSet<>();
@@ -78,6 +79,7 @@ final class Steward {
         nowNanos = nanos;
         known.keySet().retainAll(plan.keySet());
         known.putAll(swarm.models());
+        turns.observe(plan.values(), swarm, nanos);
         before.values().forEach(this::tend);
         lineUp();
         lacksSinceNanos.keySet().retainAll(line);
@@ -229,7 +231,10 @@ final class Steward {
         for (Load load : fits(model, staying) ? victims.reversed() : List.<Load>of()) {
             staying.add(load);
             if (!fits(model, staying)) {
-                evict(staying.removeLast());
+                staying.removeLast();
+                if (mustYield(load, model)) {
+                    evict(load);
+                }
             }
         }
     }
@@ -249,12 +254,18 @@ final class Steward {
             victims(model).stream()
                     .min(Comparator.comparing(load -> isSmall(load.file(), model)))
                     .filter(load -> !isSmall(load.file(), model) || nowNanos >= settled + SETTLE_NANOS)
+                    .filter(load -> mustYield(load, model))
                     .ifPresent(load -> {
                         evict(load);
                         yieldsTo.put(load.file(), model.file());
                         yieldsTo.remove(model.file()); // No two wait for each other.
                     });
         }
+    }
+
+    /** Answers that have lost their memory cannot wait for the end of a crowd's turn. */
+    private boolean mustYield(Load load, Loadable to) {
+        return swarm.isBusy(to.file()) || !turns.hasTurn(load, swarm, nowNanos);
     }
 
     private void evict(Load load) {

@@ -16,6 +16,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
@@ -99,6 +100,35 @@ class ResidencyTest {
         assertNotEquals("admitted", told.get(later));
         machine.feed(new ResidencyInput.Release(other));
         assertEquals("admitted", told.get(later));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"80, 60, 240", "40, 60, 240", "80, 3600, 600"})
+    void aCrowdKeepsItsModelForLongerThanItsLoadTook(int bytes, int loadSeconds, int turnSeconds) {
+        has(model("a", bytes), model("b", bytes));
+        outcome = Runner.State.LOADING;
+        IntStream.range(0, 20).forEach(_ -> ask("a"));
+        simulation.runFor(Duration.ofSeconds(loadSeconds - 20));
+        becomes("a", Runner.State.READY);
+        outcome = Runner.State.LACKS_ROOM;
+        ask("b");
+
+        simulation.runFor(Duration.ofSeconds(turnSeconds - 5));
+        assertEquals("admitted", told.get(ask("a")));
+        simulation.runFor(Duration.ofSeconds(10));
+        assertEquals("a is leaving the memory, and is loaded again in its turn", told.get(ask("a")));
+    }
+
+    @Test
+    void aSingleChatMakesRoomAtOnceHoweverLongItsLoadTook() {
+        has(model("a", 80), model("b", 80));
+        outcome = Runner.State.LOADING;
+        ask("a");
+        simulation.runFor(Duration.ofMinutes(1));
+        becomes("a", Runner.State.READY);
+        ask("b");
+
+        assertNotEquals("admitted", told.get(ask("a")));
     }
 
     @Test
