@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
 import shoal.codec.residency.CoordinatorCard;
+import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
 import shoal.verticles.bus.Addresses;
@@ -105,7 +106,15 @@ final class Drain {
                         .mapToInt(model -> model.path("generations").asInt(0))
                         .sum())
                 .timeout(COORDINATOR_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                .otherwise(inPipelines);
+                .otherwise(Math.max(inPipelines, lastReported(swarm, onlyHere)));
+    }
+
+    /** Stands in for a coordinator that replies late. The machines' reports lack the answers of roles and of older versions. */
+    private static int lastReported(SwarmPicture swarm, List<String> onlyHere) {
+        return swarm.loads().stream()
+                .filter(load -> load.nodes().contains(swarm.self()) || onlyHere.contains(load.file()))
+                .mapToInt(ModelState::running)
+                .sum();
     }
 
     /** A pipeline that only finishes its answers is not ready, and its coordinator then names no stages. */

@@ -143,4 +143,15 @@ final class DrainStoryTest {
         assertWhole(answer);
         assertEquals(0, desk.machine().awaitExit());
     }
+
+    @Test
+    void aSilentCoordinatorIsNotTakenForAnIdleOne() throws Exception {
+        var _ = beginAnswer(desk, TEXTS);
+        attic.awaitOutput("1 request", "ps");
+        attic.cut();
+
+        attic.machine().process.destroy();
+
+        attic.awaitLog("for 1 answer");
+    }
 }
