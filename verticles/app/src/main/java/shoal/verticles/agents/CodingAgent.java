@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import shoal.verticles.environment.Environment;
 
 /**
@@ -16,6 +17,8 @@ public enum CodingAgent {
     OPENCODE("opencode-ai", 16_000, OpenCode.REFUSED),
     QWEN("@qwen-code/qwen-code", 24_000, QwenCode.REFUSED),
     PI("@earendil-works/pi-coding-agent", 8_000, Pi.REFUSED);
+
+    private static final String MODEL_OPTION = "-m|--model";
 
     public final String npmPackage;
 
@@ -35,16 +38,19 @@ public enum CodingAgent {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** @throws IOException if one of the user's arguments leads away from the swarm's model */
-    public void check(List<String> arguments) throws IOException {
+    /**
+     * Returns the model that the user's arguments choose for the agent, or null. It must be one of the swarm's, and {@link #command} leaves
+     * the option out.
+     *
+     * @throws IOException if an argument leads away from the swarm
+     */
+    public @Nullable String check(List<String> arguments) throws IOException {
         var given = new AgentArguments(arguments);
-        if (given.find("-m|--model") instanceof String option) {
-            throw new IOException(option + " after -- would replace the swarm's model. Choose one with: shoal launch "
-                    + program() + " --model MODEL");
-        }
+        List<String> models = given.take(MODEL_OPTION);
         if (given.find(refused) instanceof String argument) {
             throw AgentRun.refusal("the argument " + argument);
         }
+        return models.isEmpty() ? null : models.getLast().replaceFirst("^" + AgentRun.PROVIDER + "/", "");
     }
 
     /**
@@ -55,6 +61,7 @@ public enum CodingAgent {
             Environment environment, Path program, List<String> arguments, SwarmEndpoint swarm, Path scratch)
             throws IOException, InterruptedException {
         var run = new AgentRun(environment, program, arguments, swarm, scratch);
+        run.arguments.take(MODEL_OPTION);
         return run.command(
                 switch (this) {
                     case CLAUDE -> ClaudeCode.configure(run);

@@ -63,7 +63,7 @@ final class OpenCode {
 
     /**
      * Many files can define agents and commands, each with a model, so opencode is asked for them. A plugin would see them too, but delays
-     * the start by minutes where npm's registry is out of reach. If there is no reply, such an agent fails, since its provider is not enabled.
+     * the start by minutes where npm's registry is out of reach.
      */
     private static JsonNode mergedSettings(AgentRun run) throws IOException, InterruptedException {
         Path reply = run.write("merged.json", "");
@@ -79,9 +79,15 @@ final class OpenCode {
                 process.descendants().forEach(ProcessHandle::destroyForcibly);
                 process.destroyForcibly().waitFor();
             }
-            return SettingFiles.json(reply);
+            JsonNode merged = SettingFiles.json(reply);
+            if (merged.isEmpty()) {
+                throw new IOException("it has printed nothing");
+            }
+            return merged;
         } catch (IOException noReply) {
-            return SettingFiles.object();
+            throw new IOException(
+                    "opencode has not told its settings, so they cannot be checked for another provider. See why with: opencode debug config",
+                    noReply);
         } finally {
             Files.delete(reply);
         }

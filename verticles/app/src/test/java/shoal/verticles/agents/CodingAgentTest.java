@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.verticles.environment.Environment;
 
 /** What {@code shoal launch} refuses. AgentsIT tests with the real agents what it overrides. */
@@ -33,6 +35,9 @@ final class CodingAgentTest {
 
     private final Map<String, String> variables = new HashMap<>();
 
+    /** Stands for an agent that is asked for its settings. */
+    private String script = "echo '{\"share\": \"disabled\"}'";
+
     private ProcessBuilder command(CodingAgent agent, String... arguments) throws Exception {
         Stream.of("HOME", "USERPROFILE").forEach(name -> variables.put(name, home.toString()));
         variables.put("CLAUDE_CODE_MANAGED_SETTINGS_PATH", "~/managed");
@@ -40,11 +45,12 @@ final class CodingAgentTest {
         variables.put("QWEN_CODE_SYSTEM_SETTINGS_PATH", "~/managed/qwen.json");
         agent.check(List.of(arguments));
         return agent.command(
-                Environment.ofProcess().withVariables(variables),
-                home.resolve("absent"),
-                List.of(arguments),
-                SWARM,
-                scratch);
+                Environment.ofProcess().withVariables(variables), program(), List.of(arguments), SWARM, scratch);
+    }
+
+    private Path program() throws Exception {
+        return Files.setPosixFilePermissions(
+                write("agent", "#!/bin/sh\n" + script), PosixFilePermissions.fromString("rwx------"));
     }
 
     private Path write(String file, String text) throws Exception {
@@ -66,8 +72,6 @@ final class CodingAgentTest {
             CLAUDE   | --settings={          | --settings is no valid JSON
             CODEX    | exec --oss hello      | --oss
             CODEX    | -C src cloud          | cloud
-            CODEX    | exec -mlarge          | shoal launch codex --model
-            OPENCODE | run --model=a/b hello | shoal launch opencode --model
             OPENCODE | run --attach there    | --attach
             QWEN     | --openaiBaseUrl=there | --openaiBaseUrl
             PI       | --provider usual      | --provider
@@ -131,5 +135,22 @@ final class CodingAgentTest {
     void aStarMeansNoProxyForAnyAgent() throws Exception {
         variables.putAll(Map.of("NO_PROXY", "*", "HTTP_PROXY", "http://127.0.0.1:2"));
         assertEquals("", command(CodingAgent.CODEX).environment().get("HTTP_PROXY"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"exit 0", "exit 1", "echo no settings"})
+    void opencodeIsNotStartedUncheckedIfItTellsNoSettings(String reply) {
+        script = reply;
+
+        assertRefused("opencode debug config", CodingAgent.OPENCODE);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"CODEX, exec -mlarge", "OPENCODE, run --model=shoal/large hello", "CLAUDE, --model large"})
+    void aModelAmongTheArgumentsIsLookedForInTheSwarm(CodingAgent agent, String typed) throws Exception {
+        String[] arguments = typed.split(" ", -1);
+
+        assertEquals("large", agent.check(List.of(arguments)));
+        assertFalse(command(agent, arguments).command().toString().contains("large"));
     }
 }

@@ -158,6 +158,9 @@ final class AgentStoryTest {
         assertSays("is not trained for tools. shoal pull", desk.attempt("launch", "codex"));
         assertEquals(
                 7, desk.attempt("launch", "codex", "--model", "stories-q8_0").awaitExit());
+        assertEquals(
+                7, desk.attempt("launch", "codex", "--", "-m", "stories-q8_0").awaitExit());
+        assertSays("the swarm has no model", desk.attempt("launch", "codex", "--", "-m", "gpt-5"));
     }
 
     private static void assertSays(String words, Run command) {

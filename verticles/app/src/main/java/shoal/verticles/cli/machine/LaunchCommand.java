@@ -58,11 +58,14 @@ public final class LaunchCommand implements Callable<Integer> {
                                 .map(CodingAgent::program)
                                 .collect(Collectors.joining(", ")) + "."));
         File program = find(agent);
-        agent.check(arguments);
+        String agentsChoice = agent.check(arguments);
         SwarmModels swarm = SwarmModels.starting(environment, store);
-        AgentModel chosen = model == null
-                ? AgentModel.choose(swarm, agent, store)
-                : AgentModel.load(swarm, swarm.obtain(model, store));
+        AgentModel chosen = agentsChoice != null
+                ? AgentModel.load(
+                        swarm, swarm.require(agentsChoice).path("name").asString())
+                : model != null
+                        ? AgentModel.load(swarm, swarm.obtain(model, store))
+                        : AgentModel.choose(swarm, agent, store);
         String key = swarm.page().keyFile() instanceof Path file
                 ? TextFile.read(file).strip()
                 : "unused";
