@@ -90,6 +90,11 @@ public final class Machine implements AutoCloseable {
         void undeploy(String deployment) {
             await(peers.vertx().undeploy(deployment));
         }
+
+        /** The wait ends with the machine too, whose event loops then complete nothing. */
+        <T> T await(Future<T> step) {
+            return bus.await(step.timeout(STEP.toSeconds(), TimeUnit.SECONDS));
+        }
     }
 
     /** Lets a test or a bench stand between the stages and their network, or their kernels. */

@@ -78,7 +78,7 @@ public final class OwnCoordinators {
 
     public synchronized void stop(ResidencyEffect.Stop order) {
         find(order.file()).ifPresent(each -> {
-            Machine.await(each.bus().ask(Addresses.RETIRE, order).otherwiseEmpty());
+            process.await(each.bus().ask(Addresses.RETIRE, order).otherwiseEmpty());
             undeploy(each);
         });
     }

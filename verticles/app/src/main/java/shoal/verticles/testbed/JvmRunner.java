@@ -52,7 +52,8 @@ final class JvmRunner implements Runner {
         long until = System.nanoTime() + SETTLING.toNanos();
         for (List<String> left = leftovers.find(threads); !left.isEmpty(); left = leftovers.find(threads)) {
             if (System.nanoTime() - until > 0) {
-                throw new IOException("left behind:\n" + String.join("\n", left));
+                // A summary of failed tests shows only the first line.
+                throw new IOException("left behind: " + String.join("; ", left));
             }
             Thread.sleep(Testbed.POLL);
         }

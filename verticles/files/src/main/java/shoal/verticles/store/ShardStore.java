@@ -419,9 +419,7 @@ public final class ShardStore implements AutoCloseable {
      * @throws IOException if the quota or the disk has no room
      */
     public synchronized StoredFile begin(Metainfo metainfo, long wantedBytes) throws IOException {
-        if (closed) {
-            throw new IOException(root + " is closed");
-        }
+        requireOpen();
         StoreEntry entry = entries.get(metainfo.piecesRoot());
         if (entry != null && entry.isDamagedWhole() && !entry.isUnchanged()) {
             sweep(); // A repair would hide from the listeners that the file was written over.
@@ -879,6 +877,12 @@ public final class ShardStore implements AutoCloseable {
 
     // ----------------------------------------------------------------------------------------------- inside
 
+    private void requireOpen() throws IOException {
+        if (closed) {
+            throw new IOException(root + " is closed");
+        }
+    }
+
     synchronized List<StoreEntry> entries() {
         return List.copyOf(entries.values());
     }
@@ -948,6 +952,7 @@ public final class ShardStore implements AutoCloseable {
     /** @param checked whether it was this process that hashed the file */
     private synchronized StoredFile registerWhole(Metainfo metainfo, Path path, Fingerprint hashed, boolean checked)
             throws IOException {
+        requireOpen();
         StoreEntry there = entries.get(metainfo.piecesRoot());
         if (there != null && there.map == null) {
             if (!there.isUnchanged() || checked && there.isDamagedWhole()) {

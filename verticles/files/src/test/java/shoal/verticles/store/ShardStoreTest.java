@@ -952,4 +952,15 @@ class ShardStoreTest {
     void refusesNamesThatAreNoPlainFileNames(String name) {
         assertThrows(MalformedException.class, () -> PartialFiles.requireName(name));
     }
+
+    /** A hashing thread may outlast the store, whose folder another process may have by then. */
+    @Test
+    void aStoreThatWasClosedMeanwhileAdoptsNothing() throws IOException {
+        Path file = Files.write(directory.resolve("late.bin"), randomBytes(PIECE));
+        ShardStore store = open();
+        store.close();
+
+        assertThrows(IOException.class, () -> store.adopt(file));
+        assertEquals(List.of(), open().list());
+    }
 }

@@ -120,6 +120,11 @@ final class ComputeThread implements AutoCloseable {
         }
     }
 
+    /** Whether it has ended, and so computes nothing any more. */
+    boolean hasEnded() {
+        return !thread.isAlive();
+    }
+
     /** It ends when all that was handed over is done. */
     @Override
     public void close() {

@@ -253,8 +253,10 @@ public final class InferenceStageVerticle extends VerticleBase {
                 compute.execute(unused::countDown);
             });
             try {
-                if (!unused.await(UNUSED_SECONDS, TimeUnit.SECONDS)) {
-                    throw new IllegalStateException("layers " + stage.range() + " are still computed");
+                for (int waited = 1; !unused.await(1, TimeUnit.SECONDS) && !compute.hasEnded(); waited++) {
+                    if (waited == UNUSED_SECONDS) {
+                        throw new IllegalStateException("layers " + stage.range() + " are still computed");
+                    }
                 }
             } catch (InterruptedException interrupted) {
                 Thread.currentThread().interrupt();

@@ -1,6 +1,8 @@
 package shoal.verticles.models;
 
 import io.vertx.core.Context;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -85,15 +87,12 @@ final class DiskChores {
 
     /** Blocks until a turn has passed that began after this call. */
     void tidy() {
-        CompletableFuture.supplyAsync(
-                        () -> {
-                            CompletableFuture<Boolean> next = nextTurn;
-                            driver.feed(new Input.Hurry());
-                            return next;
-                        },
-                        work -> context.runOnContext(_ -> work.run()))
-                .join()
-                .join();
+        Promise<Boolean> passed = Promise.promise();
+        context.runOnContext(_ -> {
+            Future.fromCompletionStage(nextTurn).onComplete(passed);
+            driver.feed(new Input.Hurry());
+        });
+        host.bus().await(passed.future());
     }
 
     /** It blocks. */
