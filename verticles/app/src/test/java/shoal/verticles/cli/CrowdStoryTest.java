@@ -28,9 +28,10 @@ import tools.jackson.databind.JsonNode;
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
 final class CrowdStoryTest {
     private static final int CROWD = Boolean.getBoolean("shoal.deep") ? 4000 : 1000;
+    private static final int NOVELS = 24;
     private static final String COMPLETIONS = "/v1/completions";
     private static final String STORY =
-            "{\"model\":\"stories-q8_0.gguf\",\"prompt\":\"Once upon a\",\"temperature\":0,\"max_tokens\":%d}";
+            "{\"model\":\"stories-q8_0.gguf\",\"prompt\":\"Once upon a\",\"temperature\":0,\"ignore_eos\":true,\"max_tokens\":%d}";
 
     private Testbed testbed;
 
@@ -60,7 +61,7 @@ final class CrowdStoryTest {
 
     @Test
     void aMembersCrowdOutlivesALoadAndTheOwnersDeath() throws Exception {
-        var desk = testbed.on("desk").up(Checkout.MODEL.toString());
+        var desk = testbed.on("desk").up(Checkout.MODEL.toString(), Checkout.WITHOUT_DRAFTS);
         var laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
         desk.command("pull", TinyModels.file("../embeddings/bert").normalize().toString());
         laptop.awaitOutput("bert", "list");
@@ -81,13 +82,19 @@ final class CrowdStoryTest {
                 assertEquals("High tide", field(document, "/text").asString());
             }
 
+            // Only an answer that has begun counts a recovery, and at some moments no short one has.
+            var novels = send(crowd, NOVELS, COMPLETIONS, _ -> STORY.formatted(480));
             var stories = send(crowd, CROWD, COMPLETIONS, _ -> STORY.formatted(3));
             CompletableFuture.anyOf(stories.toArray(CompletableFuture[]::new)).get();
             desk.crash();
-            int recoveries = 0;
             for (var story : stories) {
                 assertTrue(field(story, "/choices/0/text").asString().startsWith(" time"));
-                recoveries += field(story, "/shoal/recoveries").asInt();
+            }
+            JsonNode unhurt = field(crowd.post(COMPLETIONS, STORY.formatted(480)), "/choices/0/text");
+            int recoveries = 0;
+            for (var novel : novels) {
+                assertEquals(unhurt, field(novel, "/choices/0/text"));
+                recoveries += field(novel, "/shoal/recoveries").asInt();
             }
             assertTrue(recoveries > 0, testbed::said);
         }
