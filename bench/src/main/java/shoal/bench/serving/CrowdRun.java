@@ -16,7 +16,7 @@ import shoal.verticles.testbed.HttpCrowd;
 final class CrowdRun implements AutoCloseable {
     private static final Duration LOOK = Duration.ofMillis(500);
 
-    /** A server that answers nobody for so long has lost the rest. */
+    /** A server that answers nobody for so long, and mostly rests, has lost the other requests. */
     private static final Duration SILENCE = Duration.ofMinutes(2);
 
     /** @param slowestLookSeconds the longest wait for one of the pages that were asked for beside the crowd */
@@ -92,10 +92,12 @@ final class CrowdRun implements AutoCloseable {
     /** Waits for each client's last answer. */
     void drain() throws InterruptedException {
         isOver = true;
-        for (long left = present.getCount();
-                !present.await(SILENCE.toSeconds(), TimeUnit.SECONDS);
-                left = present.getCount()) {
-            if (present.getCount() == left) {
+        while (present.getCount() > 0) {
+            long left = present.getCount();
+            Duration used = server.processorTime();
+            if (!present.await(SILENCE.toSeconds(), TimeUnit.SECONDS)
+                    && present.getCount() == left
+                    && server.processorTime().minus(used).compareTo(SILENCE.dividedBy(2)) < 0) {
                 failures.addAll(Collections.nCopies((int) left, new HttpCrowd.Reply(0, "", "no answer came")));
                 return;
             }
