@@ -142,7 +142,7 @@ final class VisitorsTest {
     }
 
     @Test
-    void aClientThatOnlyWaitsStays() {
+    void aClientThatOnlyWaitsStays() throws Exception {
         speaksHttp2 = true;
         serve(Duration.ofSeconds(3));
         var answers = new ArrayList<CompletableFuture<HttpResponse<String>>>();
@@ -153,7 +153,9 @@ final class VisitorsTest {
                         .whenComplete((_, _) -> http.shutdown()));
             }
         }
-        answers.forEach(answer -> assertEquals("late", answer.join().body()));
+        for (var answer : answers) {
+            assertEquals("late", answer.get().body());
+        }
     }
 
     @Test
