@@ -192,7 +192,7 @@ public final class Cluster {
         for (SimAnswer answer : answers) {
             answer.fetchFrom(Objects.requireNonNull(leader()).coordinator().state, victim != null && !sizes.isReal());
             Violation.unless(
-                    answer.door == victim || answer.longestPauseNanos <= allowedPauseNanos,
+                    answer.door == victim || answer.isOfCrowd || answer.longestPauseNanos <= allowedPauseNanos,
                     answer + " pauses for " + answer.longestPauseNanos / 1_000_000 + " ms, with a spare at hand");
         }
         hosts.stream().filter(SimAnswer::mayAsk).forEach(door -> ask(door, 3));

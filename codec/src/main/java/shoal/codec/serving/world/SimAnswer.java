@@ -44,6 +44,9 @@ final class SimAnswer {
     /** The longest time that the client has waited for a token after its first. An answer with a receipt is generated anew, and does not count. */
     long longestPauseNanos;
 
+    /** A crowd's answers are preempted for other users', so their pauses say nothing about a failover. */
+    boolean isOfCrowd;
+
     Runnable onEnd = () -> {};
 
     private final Cluster cluster;

@@ -35,6 +35,7 @@ final class SimCrowd {
         var all = new ArrayList<SimAnswer>();
         for (int client = 0; client < size; client++) {
             var answer = new SimAnswer(door, "client " + client + " of a crowd", 2);
+            answer.isOfCrowd = true;
             all.add(answer);
             Violation.unless(queue.offer(answer, "user " + client % 3, 1), answer + " finds no room");
             answer.onEnd = () -> {
