@@ -239,9 +239,10 @@ final class SimNode {
             layers.shelf = backups.getOrDefault(new Backup(task.pipeline(), task.layers(), sender), Map.of());
             layers.shelf.forEach((session, cache) -> held.put(session, cache.size()));
         }
-        int positions = Math.max(
-                MemoryAccount.LEAST_CONTEXT,
-                account(task.layers()).longestContext(sizes.isReal() ? Integer.MAX_VALUE / 2 : TOY_POSITIONS));
+        // A toy's positions take no memory and its plans name no context, so nothing would mend a smaller offer.
+        int positions = sizes.isReal()
+                ? Math.max(MemoryAccount.LEAST_CONTEXT, account(task.layers()).longestContext(Integer.MAX_VALUE / 2))
+                : TOY_POSITIONS;
         return new Result.TaskAccepted(
                 task.pipeline(),
                 task.stage(),

@@ -26,7 +26,10 @@ class CrowdSimTest {
     private static final double VARIATION = 1.5;
 
     @ParameterizedTest
-    @SeedSource(value = 40, quick = 4, failed = 7871807551846428994L)
+    @SeedSource(
+            value = 40,
+            quick = 4,
+            failed = {1111, 7871807551846428994L})
     void everyPromiseHoldsForACrowd(long seed) {
         assertNull(Cluster.runWithCrowd(seed, 300).violation());
     }
