@@ -31,8 +31,8 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Lets a machine's user list and cancel requests: on an administrator those of the whole swarm, and elsewhere that machine's. */
 public final class RequestRoutes {
-    /** A machine that has just lost its power still counts as connected. */
-    private static final Duration LISTING = Duration.ofMillis(400);
+    /** A machine that has just lost its power still counts as connected, and the list must come within a second. */
+    private static final Duration LISTING = Duration.ofMillis(700);
 
     private static final Duration CANCELLING = Duration.ofSeconds(5);
 
