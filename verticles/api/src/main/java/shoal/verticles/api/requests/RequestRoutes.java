@@ -36,6 +36,9 @@ public final class RequestRoutes {
 
     private static final Duration CANCELLING = Duration.ofSeconds(5);
 
+    /** A busy machine needs seconds to end a full queue. The wait for one that has died ends sooner, with its connection. */
+    private static final Duration CANCELLING_MANY = Duration.ofMinutes(1);
+
     private final Peers peers;
     private final CommandBus bus;
     private final JsonBodies bodies;
@@ -86,7 +89,7 @@ public final class RequestRoutes {
                 own.book(),
                 ofSwarm -> own.cancel(wish, ofSwarm),
                 wish,
-                CANCELLING,
+                wish.id() == null ? CANCELLING_MANY : CANCELLING,
                 all -> new Reply.Cancelled(
                         all.stream().mapToInt(Reply.Cancelled::cancelled).sum()));
     }
