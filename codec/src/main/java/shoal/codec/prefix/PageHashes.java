@@ -4,7 +4,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Bounds;
-import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 
@@ -59,13 +58,5 @@ public record PageHashes(List<Hash256> hashes) {
             pages++;
         }
         return pages * PAGE_POSITIONS;
-    }
-
-    void write(ByteWriter out) {
-        Fields.putList(out, hashes, out::putHash);
-    }
-
-    static PageHashes read(ByteCursor in) {
-        return new PageHashes(Fields.readList(in, "pages", MAX_PAGES, () -> in.readHash("page")));
     }
 }

@@ -10,6 +10,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.prefix.Fields;
 
 /**
  * The start of a prefix file, which fixes where everything else lies (docs/internals/FORMATS.md). The parts follow it in order.
@@ -138,7 +139,7 @@ public record PrefixHeader(
 
     public ByteBuffer toBytes() {
         ByteWriter out = Fields.putLayers(kind.write(new ByteWriter()), layers);
-        pages.write(out);
+        Fields.putPages(out, pages);
         Fields.putNumbers(out, snapshots);
         Fields.putList(
                 out,
@@ -189,7 +190,7 @@ public record PrefixHeader(
                 in -> new PrefixHeader(
                         StateKind.read(in),
                         Fields.readLayers(in),
-                        PageHashes.read(in),
+                        Fields.readPages(in),
                         Fields.readNumbers(in, "snapshots", MAX_SNAPSHOTS),
                         Fields.readList(
                                 in,

@@ -10,6 +10,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.prefix.Fields;
 import shoal.codec.wire.Frame;
 
 /** What a coordinator asks a node about kept prefixes, and the node's answers. Prompts appear only as hashes. */
@@ -85,29 +86,31 @@ public sealed interface PrefixMessage {
     default Frame.Prefix toFrame() {
         var out = new ByteWriter();
         switch (this) {
-            case Find find -> put(out.putByte(0), find.subject());
-            case FindMade find -> put(out.putByte(9), find.subject());
+            case Find find -> Fields.putSubject(out.putByte(0), find.subject());
+            case FindMade find -> Fields.putSubject(out.putByte(9), find.subject());
             case Found found ->
                 Fields.putList(
                         out.putByte(1).putText(found.cache()),
                         found.coverages(),
                         each -> Fields.putNumbers(
                                 Fields.putLayers(out, each.layers()).putVarint(each.positions()), each.snapshots()));
-            case Lend lend -> Fields.putLayers(put(out.putByte(2), lend.subject()), lend.layers());
+            case Lend lend -> Fields.putLayers(Fields.putSubject(out.putByte(2), lend.subject()), lend.layers());
             case Lent lent -> put(out.putByte(3), lent.loan());
             case Restore restore ->
                 Fields.putList(
-                        Fields.putPlace(put(out.putByte(4), restore.subject()), restore.place()),
+                        Fields.putPlace(Fields.putSubject(out.putByte(4), restore.subject()), restore.place()),
                         restore.loans(),
                         loan -> put(out, loan));
-            case Keep keep -> Fields.putPlace(put(out.putByte(5), keep.subject()), keep.place());
-            case Lacks lacks -> Fields.putLayers(put(out.putByte(10), lacks.subject()), lacks.layers());
+            case Keep keep -> Fields.putPlace(Fields.putSubject(out.putByte(5), keep.subject()), keep.place());
+            case Lacks lacks -> Fields.putLayers(Fields.putSubject(out.putByte(10), lacks.subject()), lacks.layers());
             case Held held -> out.putByte(11).putVarint(held.positions());
             case LendRest rest ->
-                Fields.putLayers(put(out.putByte(12), rest.subject()), rest.layers())
+                Fields.putLayers(Fields.putSubject(out.putByte(12), rest.subject()), rest.layers())
                         .putVarint(rest.from());
             case Mirror mirror ->
-                put(Fields.putLayers(put(out.putByte(13), mirror.subject()), mirror.layers()), mirror.loan());
+                put(
+                        Fields.putLayers(Fields.putSubject(out.putByte(13), mirror.subject()), mirror.layers()),
+                        mirror.loan());
             case Done _ -> out.putByte(6);
             case Purge purge -> out.putByte(8).putHash(purge.model());
             case Return back -> out.putByte(7).putHash(back.piecesRoot());
@@ -122,7 +125,7 @@ public sealed interface PrefixMessage {
         }
         return Fields.readWhole(message, "a message about prefixes", in -> switch ((int)
                 in.readVarint("message", 0, 13)) {
-            case 0 -> new Find(subject(in));
+            case 0 -> new Find(Fields.readSubject(in));
             case 1 ->
                 new Found(
                         Fields.readText(in, "cache type"),
@@ -134,29 +137,23 @@ public sealed interface PrefixMessage {
                                         Fields.readLayers(in),
                                         Fields.readNumber(in, "positions"),
                                         Fields.readNumbers(in, "snapshots", PrefixHeader.MAX_SNAPSHOTS))));
-            case 2 -> new Lend(subject(in), Fields.readLayers(in));
+            case 2 -> new Lend(Fields.readSubject(in), Fields.readLayers(in));
             case 3 -> new Lent(loan(in));
             case 4 ->
-                new Restore(subject(in), Fields.readPlace(in), Fields.readList(in, "loans", MAX_LOANS, () -> loan(in)));
-            case 5 -> new Keep(subject(in), Fields.readPlace(in));
+                new Restore(
+                        Fields.readSubject(in),
+                        Fields.readPlace(in),
+                        Fields.readList(in, "loans", MAX_LOANS, () -> loan(in)));
+            case 5 -> new Keep(Fields.readSubject(in), Fields.readPlace(in));
             case 6 -> new Done();
             case 7 -> new Return(in.readHash("pieces root"));
-            case 9 -> new FindMade(subject(in));
-            case 10 -> new Lacks(subject(in), Fields.readLayers(in));
+            case 9 -> new FindMade(Fields.readSubject(in));
+            case 10 -> new Lacks(Fields.readSubject(in), Fields.readLayers(in));
             case 11 -> new Held(Fields.readNumber(in, "positions"));
-            case 12 -> new LendRest(subject(in), Fields.readLayers(in), Fields.readNumber(in, "from"));
-            case 13 -> new Mirror(subject(in), Fields.readLayers(in), loan(in));
+            case 12 -> new LendRest(Fields.readSubject(in), Fields.readLayers(in), Fields.readNumber(in, "from"));
+            case 13 -> new Mirror(Fields.readSubject(in), Fields.readLayers(in), loan(in));
             default -> new Purge(in.readHash("model"));
         });
-    }
-
-    private static ByteWriter put(ByteWriter out, Subject subject) {
-        subject.pages().write(out.putHash(subject.model()).putText(subject.order()));
-        return out;
-    }
-
-    private static Subject subject(ByteCursor in) {
-        return new Subject(in.readHash("model"), Fields.readText(in, "order"), PageHashes.read(in));
     }
 
     private static void put(ByteWriter out, Loan loan) {

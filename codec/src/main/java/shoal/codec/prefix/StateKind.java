@@ -4,6 +4,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
+import shoal.codec.internal.prefix.Fields;
 
 /**
  * Everything beside the tokens that decides the bits of keys, values and states.

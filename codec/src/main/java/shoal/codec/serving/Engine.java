@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.Receipt;
@@ -88,6 +89,8 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     /** The audited requests whose tokens have all passed. */
     private final Set<RequestState> passed = new LinkedHashSet<>();
+
+    private final List<Predicate<String>> forgotten = new ArrayList<>();
 
     private Provenance memory = Provenance.NONE;
     private Pace pace = new Pace();
@@ -239,6 +242,16 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return scheduler;
     }
 
+    /**
+     * Drops the prefix cache of these {@link Users#scope}s at the next input. Their running requests leave nothing behind.
+     *
+     * @hidden
+     */
+    @Internal
+    public void forget(Predicate<String> scopes) {
+        forgotten.add(scopes);
+    }
+
     /** How many requests run or wait. */
     public int size() {
         return requests.size();
@@ -324,6 +337,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             case EngineInput.Close(ErrorCode code, String message) -> close(code, message);
             case EngineInput.Tick() -> tick();
         }
+        for (Predicate<String> scopes : forgotten) {
+            requests.values().forEach(row -> row.keepsPrefix &= !scopes.test(Users.scope(row.request.user())));
+            scheduling.feed(new Scheduler.Input.DropKept());
+        }
+        forgotten.clear();
         prefixes.advance(now);
         if (!closed) {
             sharing.advance(this::mayShare, now);
@@ -358,6 +376,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     public long deadlineNanos() {
         if (closed) {
             return Long.MAX_VALUE;
+        }
+        if (!forgotten.isEmpty()) {
+            return nowNanos;
         }
         for (RequestState row : passed) {
             if (auditOf(row).isDue()) {

@@ -30,6 +30,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.wire.Extension;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
@@ -357,7 +358,9 @@ final class Greeting {
         }
         return Stream.concat(
                         Feature.of(endpoint.takenKinds()).stream(),
-                        features.stream().map(Feature::text))
+                        Stream.concat(
+                                features.stream().map(Feature::text),
+                                Stream.of(Extension.values()).map(Extension::text)))
                 .toList();
     }
 

@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.wire.Extension;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
@@ -40,6 +41,11 @@ record OwnPeer(QuicEndpoint endpoint, Greeting greeting, Acceptors acceptors, St
     @Override
     public boolean has(Feature feature) {
         return greeting.has(feature);
+    }
+
+    @Override
+    public boolean has(Extension extension) {
+        return true;
     }
 
     @Override

@@ -16,6 +16,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.wire.Extension;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
@@ -90,6 +91,11 @@ final class QuicPeer implements PeerConnection {
     @Override
     public boolean has(Feature feature) {
         return said.introduction().has(feature);
+    }
+
+    @Override
+    public boolean has(Extension extension) {
+        return said.introduction().features().contains(extension.text());
     }
 
     @Override

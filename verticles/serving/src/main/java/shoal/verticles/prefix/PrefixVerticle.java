@@ -14,6 +14,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheType;
@@ -28,6 +29,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.PrefixChoice;
@@ -121,17 +123,20 @@ public final class PrefixVerticle extends VerticleBase {
 
     private void serve(FrameStream stream, Frame frame) {
         try {
-            if (PageMessage.isIn(frame) && PageMessage.of(frame) instanceof PageMessage.Take wish) {
+            if (KvMessage.isIn(frame) && KvMessage.of(frame) instanceof KvMessage.Scoped scoped) {
+                serveCoordinator(stream, scoped.question(), scoped.scope());
+            } else if (PageMessage.isIn(frame) && PageMessage.of(frame) instanceof PageMessage.Take wish) {
                 transfers.give(wish, stream).onComplete(_ -> stream.end());
             } else {
-                serveCoordinator(stream, frame);
+                serveCoordinator(stream, frame, null);
             }
         } catch (MalformedException wrong) {
             refuse(stream, wrong);
         }
     }
 
-    private void serveCoordinator(FrameStream stream, Frame frame) {
+    /** @param scope null from an older coordinator */
+    private void serveCoordinator(FrameStream stream, Frame frame, @Nullable String scope) {
         if (!stream.peer().isCoordinatorOf(profile.cluster().name())) {
             stream.refuse(ErrorCode.NOT_ALLOWED, "only this cluster's coordinators may ask for kept prefixes");
             return;

@@ -74,8 +74,11 @@ public final class DiskPrefixes {
     }
 
     private PipelinePrefixes stagesOf(EngineEffect.Prefix prefix) {
-        if (last == null || !last.epoch().equals(prefix.pipeline().epoch())) {
+        if (last == null
+                || !last.scope.equals(prefix.scope())
+                || !last.epoch().equals(prefix.pipeline().epoch())) {
             last = new PipelinePrefixes(peers, profile, prefix.engine(), prefix.pipeline(), barred);
+            last.scope = prefix.scope();
         }
         return last;
     }

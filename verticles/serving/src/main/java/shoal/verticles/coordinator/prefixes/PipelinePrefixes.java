@@ -16,6 +16,8 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.internal.wire.Extension;
 import shoal.codec.prefix.Coverage;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixMessage;
@@ -59,6 +61,7 @@ final class PipelinePrefixes {
 
     private Future<?> mirroring = Future.succeededFuture();
     private int queued;
+    String scope = "";
     private long pagesNanos = System.nanoTime();
 
     private record Answer(NodeId node, PrefixMessage.Found found) {}
@@ -231,6 +234,7 @@ final class PipelinePrefixes {
                         .filter(node -> node.is(Role.NODE))
                         .forEach(node -> ask(
                                 peers,
+                                "",
                                 node.id(),
                                 new PrefixMessage.Purge(model),
                                 PrefixMessage.Done.class,
@@ -303,14 +307,19 @@ final class PipelinePrefixes {
 
     private <A extends PrefixMessage> Future<A> ask(
             NodeId node, PrefixMessage question, Class<A> answer, Duration timeout) {
-        return ask(peers, node, question, answer, timeout);
+        return ask(peers, scope, node, question, answer, timeout);
     }
 
     private static <A extends PrefixMessage> Future<A> ask(
-            Peers peers, NodeId node, PrefixMessage question, Class<A> answer, Duration timeout) {
+            Peers peers, String scope, NodeId node, PrefixMessage question, Class<A> answer, Duration timeout) {
         return peers.connect(node)
                 .compose(peer -> peer.has(Feature.PREFIXES)
-                        ? peer.ask(StreamKind.PREFIX, question.toFrame(), timeout)
+                        ? peer.ask(
+                                StreamKind.PREFIX,
+                                peer.has(Extension.KV)
+                                        ? new KvMessage.Scoped(scope, question.toFrame()).toFrame()
+                                        : question.toFrame(),
+                                timeout)
                         : Future.failedFuture(peer + " is too old to keep prefixes"))
                 .map(frame -> answer.cast(PrefixMessage.of(frame)));
     }

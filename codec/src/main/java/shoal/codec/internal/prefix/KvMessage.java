@@ -1,0 +1,139 @@
+package shoal.codec.internal.prefix;
+
+import java.nio.ByteBuffer;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.wire.Frame;
+
+/** The messages about KV caches that only peers with {@link shoal.codec.internal.wire.Extension#KV} take. They share the frame of {@link PrefixMessage}. */
+public sealed interface KvMessage {
+    int FIRST_NUMBER = 64;
+
+    /**
+     * Carries any question of a coordinator. The node may send {@link Working} before it answers.
+     *
+     * @param scope whose conversation it is: a person's, or empty for all who are no person
+     */
+    record Scoped(String scope, Frame.Prefix question) implements KvMessage {}
+
+    /** The work on a question has advanced. @param secondsLeft 0 if the node cannot tell */
+    record Working(int secondsLeft) implements KvMessage {}
+
+    /** A loan still travels, so its lender keeps it. It is answered by {@link PrefixMessage.Done}. */
+    record Renew(Hash256 piecesRoot) implements KvMessage {}
+
+    /**
+     * Tells a spare which prompt a KV backup is, so that the backup skips what the spare's disk has. It is answered by {@link PrefixMessage.Done}.
+     *
+     * @param writes whether the spare also writes the subject's other pages to its disk, as they arrive
+     */
+    record MirrorBackup(PrefixMessage.Subject subject, BackupSource source, long session, boolean writes)
+            implements KvMessage {}
+
+    /**
+     * A stage announces a sequence to its spare, which answers with {@link Window}.
+     *
+     * @param parent the session with which it shares so many positions, or 0
+     */
+    record BeginBackup(
+            long pipeline, Hash256 shard, LayerRange layers, String order, long session, long parent, int shared)
+            implements KvMessage {}
+
+    /**
+     * The positions of a sequence that a spare wants.
+     *
+     * @param from the spare has those before
+     * @param awaited a mirror waits for those before, so they travel even after the sequence has finished
+     * @param most the spare has no room for later ones; 0 if it has dropped the sequence
+     */
+    record Window(long session, int from, int awaited, int most) implements KvMessage {
+        public Window {
+            Bounds.requireRange("positions beyond a page", (from | awaited | most) % PageHashes.PAGE_POSITIONS, 0, 0);
+        }
+    }
+
+    default Frame.Prefix toFrame() {
+        var out = new ByteWriter();
+        switch (this) {
+            case Scoped it ->
+                number(out, 0)
+                        .putText(it.scope())
+                        .putBytes(it.question().message().duplicate());
+            case Working it -> number(out, 1).putVarint(it.secondsLeft());
+            case Renew it -> number(out, 2).putHash(it.piecesRoot());
+            case MirrorBackup it -> {
+                Fields.putSubject(number(out, 3), it.subject())
+                        .putLong(it.source().pipeline());
+                Fields.putLayers(out, it.source().layers())
+                        .putHash(it.source().sender().hash());
+                out.putLong(it.session()).putVarint(it.writes() ? 1 : 0);
+            }
+            case BeginBackup it -> {
+                Fields.putLayers(number(out, 4).putLong(it.pipeline()).putHash(it.shard()), it.layers());
+                out.putText(it.order())
+                        .putLong(it.session())
+                        .putLong(it.parent())
+                        .putVarint(it.shared());
+            }
+            case Window it ->
+                number(out, 5)
+                        .putLong(it.session())
+                        .putVarint(it.from())
+                        .putVarint(it.awaited())
+                        .putVarint(it.most());
+        }
+        return new Frame.Prefix(out.asBuffer());
+    }
+
+    private static ByteWriter number(ByteWriter out, int index) {
+        return out.putByte(FIRST_NUMBER + index);
+    }
+
+    static boolean isIn(Frame frame) {
+        return frame instanceof Frame.Prefix(ByteBuffer message) && message.get(message.position()) >= FIRST_NUMBER;
+    }
+
+    /** @throws MalformedException if the frame holds no such message */
+    static KvMessage of(Frame frame) {
+        if (!(frame instanceof Frame.Prefix(ByteBuffer message))) {
+            throw new MalformedException(frame.type() + " is no message about KV caches");
+        }
+        return Fields.readWhole(message, "a message about KV caches", in -> switch (in.readSlice("message", 1)
+                        .get()
+                - FIRST_NUMBER) {
+            case 0 ->
+                new Scoped(Fields.readText(in, "scope"), new Frame.Prefix(in.readSlice("question", in.remaining())));
+            case 1 -> new Working(Fields.readNumber(in, "seconds"));
+            case 2 -> new Renew(in.readHash("pieces root"));
+            case 3 ->
+                new MirrorBackup(
+                        Fields.readSubject(in),
+                        new BackupSource(
+                                in.readLong("pipeline"), Fields.readLayers(in), new NodeId(in.readHash("sender"))),
+                        in.readLong("session"),
+                        in.readVarint("writes", 0, 1) == 1);
+            case 4 ->
+                new BeginBackup(
+                        in.readLong("pipeline"),
+                        in.readHash("shard"),
+                        Fields.readLayers(in),
+                        Fields.readText(in, "order"),
+                        in.readLong("session"),
+                        in.readLong("parent"),
+                        Fields.readNumber(in, "shared"));
+            case 5 ->
+                new Window(
+                        in.readLong("session"),
+                        Fields.readNumber(in, "from"),
+                        Fields.readNumber(in, "awaited"),
+                        Fields.readNumber(in, "most"));
+            default -> throw new MalformedException("a message about KV caches has an unknown number");
+        });
+    }
+}
