@@ -138,6 +138,8 @@ class HouseTest {
         may("bridge.prefix", "bridge.kernel", "bridge.kernel.host", "bridge.model", "codec.base", "codec.prefix");
         may("verticles.prefix", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.prefix");
         may("verticles.prefix", "codec.dht", "codec.metainfo", "codec.prefix");
+        may("verticles.prefix", "codec.member", "codec.models", "verticles.disk", "verticles.membership");
+        may("verticles.launcher", "bridge.model", "verticles.membership");
         may("verticles.bus", "bridge.prefix");
         may("verticles.inferencestage", "bridge.prefix");
         may("verticles.coordinator", "codec.prefix");

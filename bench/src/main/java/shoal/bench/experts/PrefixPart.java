@@ -49,12 +49,12 @@ final class PrefixPart implements Part {
             readNanos = System.nanoTime() - begun;
             PrefixHeader header = PrefixStates.describe(
                     first.kind(root), first.stage().range(), PageHashes.of(prompt, count), List.of(), memory);
-            bytes = Files.size(new PrefixStore(made, null, 0, report::fail)
+            bytes = Files.size(new PrefixStore(made, report::fail)
                     .make(header, file -> PrefixStates.save(SharedStage.alone(first.stage()), memory, file)));
             expected = first.answer(prompt, (_, _, _) -> memory.fork(count)).tokens();
         }
         try (var second = new TimedModel(model, null, 0)) {
-            var shelf = new PrefixStore(made, null, 0, report::fail);
+            var shelf = new PrefixStore(made, report::fail);
             TimedModel.Answer again = second.answer(
                     prompt, new ShelvedPrompts(shelf, second.stage(), () -> second.kind(root), report::fail));
             if (again.supplied() != count || !again.tokens().equals(expected)) {

@@ -12,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.model.Stage;
 import shoal.codec.command.Command;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.Addresses;
@@ -28,6 +29,7 @@ import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.power.Battery;
 import shoal.verticles.power.CourtesyVerticle;
+import shoal.verticles.prefix.CacheRetention;
 import shoal.verticles.prefix.PrefillVerticle;
 import shoal.verticles.prefix.PrefixVerticle;
 import shoal.verticles.projector.ProjectorVerticle;
@@ -42,6 +44,7 @@ final class ComputePart {
 
     private final Machine machine;
     private final Machine.Probes probes;
+    private final CacheRetention caches;
     private final List<String> deployments = new ArrayList<>();
 
     /** What each coordinator's draft model takes of the memory, which new stages must hear again. */
@@ -51,10 +54,19 @@ final class ComputePart {
     private volatile boolean hasStarted;
     private volatile CompletableFuture<CommandVerticle.Offer> offer = new CompletableFuture<>();
 
-    ComputePart(Machine machine, Machine.Probes probes) {
+    ComputePart(Machine machine, Machine.Probes probes, ShardStore files) {
         this.machine = machine;
         this.probes = probes;
         stages = open(machine.profile());
+        caches = new CacheRetention(
+                machine.environment(),
+                machine.profile(),
+                machine.membership().records(),
+                files,
+                () -> stages.loaded(),
+                shard -> stages.findOpen(shard.piecesRoot(), shard.layers()) instanceof Stage stage
+                        ? stage.contextLength()
+                        : 0);
     }
 
     private StageHost open(Profile profile) {
@@ -104,6 +116,8 @@ final class ComputePart {
                 .listenToAll(
                         Addresses.DRAFT_BYTES,
                         (coordinator, bytes) -> draftBytes.compute(coordinator, (_, _) -> bytes == 0 ? null : bytes));
+        Machine.Running running = machine.running();
+        running.deploy(caches.verticle(running.peers(), running.bus()));
         deploy(machine.profile());
     }
 
@@ -121,7 +135,7 @@ final class ComputePart {
                 new AuditVerticle(quic, bus, profile, files, probes.kernels()),
                 new PrefillVerticle(quic, bus, profile, host.order()),
                 quic.beside(new HoldersVerticle(quic, bus, profile, files, host.experts())),
-                new PrefixVerticle(environment, probed, bus, profile, files),
+                new PrefixVerticle(probed, bus, profile, files, caches.store()),
                 new ShardLoaderVerticle(environment, quic, bus, profile, files, host.experts()),
                 new GroupVerticle(
                         quic, bus, profile, files, new GroupHost(host.kernels(), host::findOpen, host::helped)),

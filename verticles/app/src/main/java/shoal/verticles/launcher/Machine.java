@@ -174,7 +174,7 @@ public final class Machine implements AutoCloseable {
         store = files;
         membership.limit(files, profile.store().quotaBytes());
         if (has(Part.COMPUTE)) {
-            var opened = new ComputePart(this, probes);
+            var opened = new ComputePart(this, probes, files);
             compute = opened;
             opened.loadPinnedShard(files);
         }

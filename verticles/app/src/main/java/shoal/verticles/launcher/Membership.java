@@ -15,6 +15,7 @@ import shoal.verticles.dht.SavedTable;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.store.ShardStore;
 
@@ -45,6 +46,11 @@ public interface Membership {
 
     /** Judges other machines; null in a cluster without invitations. */
     @Nullable Admission admission();
+
+    /** The swarm's records; null in a cluster without invitations. */
+    default @Nullable SwarmBook records() {
+        return null;
+    }
 
     InstantSource clock();
 

@@ -133,6 +133,11 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     }
 
     @Override
+    public SwarmBook records() {
+        return book;
+    }
+
+    @Override
     public InstantSource clock() {
         return book.clock();
     }

@@ -28,6 +28,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.disk.BusyFiles;
+import shoal.verticles.disk.CacheFolder;
 import shoal.verticles.progress.Progress;
 
 /**
@@ -57,6 +58,8 @@ public final class ShardStore implements AutoCloseable {
     private final Path shards;
     private final KnownFiles known;
     private final PartialFiles partials;
+    private final PartialFiles partialLoans;
+    private final CacheSpace caches = new CacheSpace(this);
     private final FileHasher hasher;
     private final StoreLock lock;
     private boolean closed;
@@ -79,6 +82,7 @@ public final class ShardStore implements AutoCloseable {
         this.lock = lock;
         this.shards = shards;
         partials = new PartialFiles(root.resolve("partial"), hasher);
+        partialLoans = new PartialFiles(root.resolve(CacheFolder.NAME), hasher);
         known = new KnownFiles(root.resolve("known"), shards, () -> hasher);
         notes = new StoreNotes(root);
         torrents = new KnownTorrents(this, root.resolve("torrents"));
@@ -118,8 +122,13 @@ public final class ShardStore implements AutoCloseable {
     // ------------------------------------------------------------------------------------------------- quota
 
     /** Sets the quota for complete and partial files in bytes, or 0 for none. Files outside the store do not count. */
-    public void limit(long bytes) {
+    public void limit(long bytes) throws IOException {
         quotaBytes = bytes;
+        caches.giveWay(0);
+    }
+
+    public CacheSpace caches() {
+        return caches;
     }
 
     /**
@@ -167,25 +176,41 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * How much may be written to a folder, by its disk and by the quota, without evicting anything. It may be negative.
+     * How much may be written to a folder, by its disk and by the quota, without evicting more than KV caches. It may be negative.
      *
      * @param outsideBytes what counts against the quota beside the store's own files
      */
     public synchronized long roomIn(Path folder, long outsideBytes) {
         long free = folder.toFile().getUsableSpace() - reservedBytes;
-        return quotaBytes == 0
-                ? free
-                : Math.min(
-                        free,
-                        quotaBytes
-                                - outsideBytes
-                                - entries.keySet().stream()
-                                        .mapToLong(this::ownBytes)
-                                        .sum());
+        return Math.min(free + (caches.sharesDiskWith(folder) ? caches.heldBytes() : 0), quotaLeft() - outsideBytes);
     }
 
+    synchronized long quotaLeft() {
+        return quotaBytes == 0
+                ? Long.MAX_VALUE
+                : quotaBytes
+                        - entries.keySet().stream().mapToLong(this::ownBytes).sum();
+    }
+
+    /** What running downloads will still write. */
+    synchronized long comingBytes() {
+        return entries.values().stream()
+                .filter(this::isOurs)
+                .mapToLong(entry -> entry.comingBytes(notes))
+                .sum();
+    }
+
+    /** A loan is not: it counts among the KV caches. */
     boolean isOurs(StoreEntry entry) {
-        return entry.map != null || FileWriter.liesIn(shards, entry.path);
+        return entry.map != null ? !isLoan(entry) : FileWriter.liesIn(shards, entry.path);
+    }
+
+    private boolean isLoan(StoreEntry entry) {
+        return entry.path.startsWith(partialLoans.directory());
+    }
+
+    private PartialFiles partialsOf(StoreEntry entry) {
+        return isLoan(entry) ? partialLoans : partials;
     }
 
     /**
@@ -196,7 +221,8 @@ public final class ShardStore implements AutoCloseable {
         BusyFiles.reclaim();
         List<StoreEntry> own = entries.values().stream().filter(this::isOurs).toList();
         List<StoreEntry> going = Eviction.choose(own, notes, quotaBytes, piecesRoot, wantedBytes, name);
-        long freed = going.stream().mapToLong(StoreEntry::heldBytes).sum();
+        long freed = caches.heldBytes()
+                + going.stream().mapToLong(StoreEntry::heldBytes).sum();
         long promised = own.stream()
                 .filter(entry -> !entry.root().equals(piecesRoot))
                 .mapToLong(entry -> entry.comingBytes(notes))
@@ -428,15 +454,24 @@ public final class ShardStore implements AutoCloseable {
         if (entry != null && entry.isDamagedWhole()) {
             entry = makeRepairable(entry);
         }
-        if (entry == null || entry.map != null) {
+        boolean isLoan = StoredFile.isLoan(metainfo.name());
+        if (isLoan) {
+            if (wantedBytes > Math.max(0, caches.limitBytes())) {
+                throw new IOException("the models leave no room for " + metainfo.name());
+            }
+            CacheFolder.create(partialLoans.directory());
+        } else if (entry == null || entry.map != null) {
             makeRoom(metainfo.piecesRoot(), wantedBytes, metainfo.name());
         }
         if (entry == null) {
             PartialFiles.requireName(metainfo.name());
-            entry = partials.create(metainfo);
+            entry = (isLoan ? partialLoans : partials).create(metainfo);
             put(entry);
         }
         entry.expectedBytes = entry.heldBytes() + wantedBytes;
+        if (!isLoan && entry.map != null && wantedBytes > 0) {
+            caches.giveWay(wantedBytes - entry.comingBytes(notes));
+        }
         names.putIfAbsent(metainfo.infoHash(), entry.metainfo);
         notes.touch(metainfo.piecesRoot());
         return entry.view();
@@ -607,6 +642,10 @@ public final class ShardStore implements AutoCloseable {
 
     /** Chooses a file's destination: its own name, unless a file lies there that must stay. */
     private Path freePlace(StoreEntry entry) {
+        if (isLoan(entry)) {
+            return partialLoans.directory().resolve(entry.metainfo.name());
+        }
+
         Path place = shards.resolve(entry.metainfo.name());
         // Nodes find such a file by its name, so a stale one must not keep that.
         boolean needsName = entry.metainfo.name().matches("shard-\\d+\\.gguf")
@@ -656,6 +695,7 @@ public final class ShardStore implements AutoCloseable {
             }
             String name = String.valueOf(target.getFileName());
             Path place = FileWriter.directoryOf(target).toRealPath().resolve(name);
+            PartialFiles begun = partialsOf(entry);
             vacate(place);
             FileWriter.moveOrCopy(entry.path, place);
             notes.markWritten(place, piecesRoot);
@@ -671,7 +711,7 @@ public final class ShardStore implements AutoCloseable {
                 FileWriter.syncDirectory(FileWriter.directoryOf(place));
                 known.remember(entry.metainfo, place, entry.fingerprint);
             }
-            partials.delete(piecesRoot);
+            begun.delete(piecesRoot);
             if (!durably) {
                 beginSettling(entry);
             }
@@ -792,8 +832,8 @@ public final class ShardStore implements AutoCloseable {
         StoredFile view = entry.view();
         forget(entry);
         if (entry.map != null) {
-            partials.delete(piecesRoot);
-        } else if (isOurs(entry)) {
+            partialsOf(entry).delete(piecesRoot);
+        } else if (isOurs(entry) || isLoan(entry)) {
             notes.delete(entry.path, piecesRoot);
         }
         notes.forget(piecesRoot);
@@ -969,7 +1009,7 @@ public final class ShardStore implements AutoCloseable {
         }
         put(entry);
         if (there != null && there.map != null) {
-            partials.delete(metainfo.piecesRoot());
+            partialsOf(there).delete(metainfo.piecesRoot());
         }
         known.remember(entry.metainfo, path, hashed);
         return entry.view();
@@ -998,6 +1038,7 @@ public final class ShardStore implements AutoCloseable {
                 remove(entry.root());
             }
         }
+        CacheFolder.deleteTemporary(partialLoans.directory());
     }
 
     /** From now on no download takes the last of the disk. */

@@ -4,6 +4,7 @@ import java.net.URI;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import shoal.bridge.prefix.StageSessions;
 import shoal.bridge.prefix.WholeModel;
 import shoal.codec.audit.AuditMessage;
@@ -106,6 +107,9 @@ public final class Addresses {
 
     /** A machine answers true once its records are in step with those of this member. */
     public static final Ask<NodeId, Boolean> EXCHANGE_RECORDS = new Ask<>("local.exchange-records");
+
+    /** Tells a machine's coordinators the scopes whose KV caches have to go. */
+    public static final Topic<Predicate<String>> CACHES_CLEARED = new Topic<>("local.caches-cleared");
 
     /** A machine answers true when it is done. */
     public static final Ask<ModelOrder, Boolean> CHANGE_MODELS = new Ask<>("local.change-models");

@@ -404,8 +404,12 @@ public record Profile(
 
     public record Wake(boolean enabled) {}
 
+    /** @param quotaBytes null to follow the disk and the models */
     public record Prefix(
-            long quotaBytes, int minTokens, @Nullable String madeDirectory) {}
+            @Nullable Long quotaBytes,
+            long maxAgeSeconds,
+            int minTokens,
+            @Nullable String madeDirectory) {}
 
     public record Prefill(boolean serve) {}
 

@@ -84,7 +84,7 @@ final class ProfileRecords {
         if (type == int.class || type == Integer.class) {
             return node.asInt();
         }
-        if (type == long.class) {
+        if (type == long.class || type == Long.class) {
             return node.asLong();
         }
         if (type == List.class && isListOfText(component.getGenericType())) {

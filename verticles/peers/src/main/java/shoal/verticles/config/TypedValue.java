@@ -42,7 +42,7 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
         } else if (isOf("boolean")) {
             meant = ON.contains(word) || OFF.contains(word) ? NODES.booleanNode(ON.contains(word)) : null;
         } else if (isOf("null") && (word.equals("off") || word.equals("none"))) {
-            meant = NODES.nullNode();
+            meant = nothing();
         } else {
             meant = isOf("integer") && amount(typed.strip(), word) instanceof Long number
                     ? NODES.numberNode(number)
@@ -72,6 +72,7 @@ record TypedValue(String key, JsonNode rule, Supplier<Path> store) {
     private JsonNode nothing() {
         return switch (key) {
             case "coordinator.mmproj", "compute.holdExperts" -> NODES.stringNode("none");
+            case "prefix.quotaBytes" -> NODES.numberNode(0L);
             case "coordinator.draft" ->
                 throw new ProfileException(
                         "coordinator.draft names a model. To draft nothing, set coordinator.drafting to off.");

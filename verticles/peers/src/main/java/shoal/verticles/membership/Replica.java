@@ -14,7 +14,7 @@ import org.slf4j.event.Level;
  *
  * @param <T> immutable
  */
-public abstract sealed class Replica<T> permits RosterBook, PeopleBook, UsageBook, ModelBook, CardBook {
+public abstract sealed class Replica<T> permits RosterBook, PeopleBook, UsageBook, ModelBook, CardBook, ClearingBook {
     private static final Logger LOG = LoggerFactory.getLogger(Replica.class);
 
     final SwarmBook book;

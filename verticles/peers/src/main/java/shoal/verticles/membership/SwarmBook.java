@@ -59,6 +59,7 @@ public final class SwarmBook {
     private final MemberVersions versions;
     private final UsageBook usage;
     private final CardBook cards;
+    private final ClearingBook clearings;
     private volatile boolean ended;
 
     SwarmBook(SwarmFolder folder, SwarmFile file) throws IOException {
@@ -87,6 +88,7 @@ public final class SwarmBook {
         people = new PeopleBook(this);
         usage = new UsageBook(this);
         cards = new CardBook(this);
+        clearings = new ClearingBook(this);
         rosters.onChange(people::reconsider);
         rosters.onChange(models::tellListeners);
         if (predecessor != null) {
@@ -146,6 +148,7 @@ public final class SwarmBook {
         all.put("usage", usage);
         all.put("models", models);
         all.put("cards", cards);
+        all.put("clearings", clearings);
         for (SwarmBook former = predecessor; former != null; former = former.predecessor) {
             String id = SwarmFile.idOf(former.owner(), former.administration());
             all.put(id + "/roster", former.rosters);
@@ -391,7 +394,7 @@ public final class SwarmBook {
         return machine;
     }
 
-    /** Ends the membership, and sets the swarm's records aside. The keys and the models' files stay. */
+    /** Ends the membership, deletes its KV caches, and sets the swarm's records aside. The keys and the models' files stay. */
     public void end() throws IOException {
         records().values().forEach(Replica::save);
         synchronized (rosters) {
@@ -409,6 +412,10 @@ public final class SwarmBook {
 
     public UsageBook usage() {
         return usage;
+    }
+
+    public ClearingBook clearings() {
+        return clearings;
     }
 
     public CardBook cards() {

@@ -19,6 +19,7 @@ record SwarmFolder(Path store, String id, boolean isPresent) {
     static final String PEOPLE = "people.json";
     static final String USAGE = "people-usage";
     static final String MODELS = "models";
+    static final String CLEARINGS = "clearings";
     static final String VERSIONS = "versions.json";
 
     /** Up to Shoal 0.4 a store had one swarm's records, at these places. They are read there too, since such a version may still run. */

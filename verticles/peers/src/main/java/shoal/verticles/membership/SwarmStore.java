@@ -31,6 +31,7 @@ import shoal.codec.people.People;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.disk.CacheFolder;
 import shoal.verticles.identity.Identity;
 
 /**
@@ -200,8 +201,12 @@ public record SwarmStore(Path path) {
 
     private SwarmBook enter(SwarmBook next) throws IOException {
         Path aside = SwarmFile.in(Files.createDirectories(next.folder()));
-        if (SwarmBook.open(path).orElse(null) instanceof SwarmBook present) {
+        SwarmBook present = SwarmBook.open(path).orElse(null);
+        if (present != null) {
             copyAside(present);
+        }
+        if (present == null || !present.folder.id().equals(next.folder.id())) {
+            deleteCaches();
         }
         next.file().write(SwarmFile.in(path));
         Files.deleteIfExists(aside);
@@ -217,12 +222,23 @@ public record SwarmStore(Path path) {
         if (SwarmBook.open(path).orElse(null) instanceof SwarmBook present
                 && present.folder.id().equals(id)) {
             migrate(present);
+            deleteCaches();
             try {
                 AtomicFile.move(SwarmFile.in(path), SwarmFile.in(present.folder()));
             } catch (NoSuchFileException moved) {
                 // The other one was first.
             }
         }
+    }
+
+    /** The folder of the conversations' KV caches, which go with the membership. */
+    public Path caches() {
+        return SwarmBook.files(path).resolve(CacheFolder.NAME);
+    }
+
+    private void deleteCaches() throws IOException {
+        CacheFolder.deleteTemporary(caches());
+        CacheFolder.deleteKept(caches(), _ -> true);
     }
 
     /** The roster goes last, since a list without one counts as this machine's own. */

@@ -20,6 +20,7 @@ import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.Runner;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.CoordinatorEffect;
+import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
@@ -173,6 +174,12 @@ public final class CoordinatorVerticle extends VerticleBase {
                 wish -> new PipelineProof(engine, upkeep.groups(), commands, profile)
                         .prove(driver.serving(), Objects.requireNonNull(driver.accepting()), wish));
         loading = new LoadReporter(endpoint, profile, driver, upkeep, task, listener, projectors);
+        bus.listenToAll(Addresses.CACHES_CLEARED, (_, scopes) -> {
+            if (driver.engine() instanceof Engine leading) {
+                leading.forget(scopes);
+                driver.feed(new EngineInput.Tick());
+            }
+        });
         bus.listen(Addresses.STEER, loading::steer);
         bus.listen(Addresses.ROOM_CHANGED, _ -> loading.roomChanged());
         bus.answerLocally(Addresses.RETIRE, wish -> {

@@ -121,6 +121,7 @@ final class Acquisition {
             return spread(preview, parts);
         }
         pull.promise(needed);
+        host.disk().setAside(pull, preview.path(), promised.getAsLong());
         if (preview.isConverted() && !preview.isHere()) {
             pull.writes(preview.path());
         }

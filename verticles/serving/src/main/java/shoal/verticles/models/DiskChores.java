@@ -267,6 +267,7 @@ final class DiskChores {
                 freed.put(claim.root(), (ModelDisk.Claim) claim);
             }
             case Chore.Save() -> {
+                disk.countAgainstCaches();
                 tellIfMirrored();
                 host.book().models().save();
                 return listing.call();

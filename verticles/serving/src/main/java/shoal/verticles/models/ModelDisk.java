@@ -316,11 +316,32 @@ final class ModelDisk {
      * @param begunBytes what the pull has written there before
      */
     synchronized long roomAt(Path place, long begunBytes) throws IOException {
+        return begunBytes + store.roomIn(existing(place), begunBytes + bytes(written(claims())));
+    }
+
+    /** Has KV caches give way to what a pull will write to a place, until {@link #release}. */
+    void setAside(Pull pull, Path place, long bytes) throws IOException {
+        store.caches().setAside(pull, existing(place), bytes);
+    }
+
+    void release(Pull pull) throws IOException {
+        try {
+            countAgainstCaches();
+        } finally {
+            store.caches().release(pull);
+        }
+    }
+
+    synchronized void countAgainstCaches() throws IOException {
+        store.caches().countOutside(bytes(written(claims())));
+    }
+
+    private static Path existing(Path place) {
         Path folder = place.toAbsolutePath();
         while (!Files.exists(folder)) {
             folder = Objects.requireNonNull(folder.getParent());
         }
-        return begunBytes + store.roomIn(folder, begunBytes + bytes(written(claims())));
+        return folder;
     }
 
     static long bytes(Collection<Path> files) {

@@ -109,6 +109,8 @@ final class PullRuns {
                         host.book()
                                 .models()
                                 .put(new Acquisition(pull.host(), disks, pull, origins, this::promisedBytes).run());
+                    } finally {
+                        host.disk().release(pull);
                     }
                     return new Pulls.Input.Ended(run, "", pull.hasFiles());
                 });

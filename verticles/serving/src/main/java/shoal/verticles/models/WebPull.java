@@ -77,6 +77,7 @@ record WebPull(Pull pull, Path partial, long roomBytes, HeaderWatch header) impl
     public long accept(long offset, long size, String version) throws IOException {
         requireRoom(size);
         pull.promise(Math.max(0, size));
+        pull.host().disk().setAside(pull, partial, Math.max(0, size));
         if (offset == 0) {
             Files.deleteIfExists(partial);
             Files.writeString(validator(), version);

@@ -4,15 +4,8 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.WorkerExecutor;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,11 +13,9 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.prefix.PrefixStates;
-import shoal.bridge.prefix.PrefixWriter;
 import shoal.bridge.prefix.SharedStage;
 import shoal.bridge.prefix.StageSessions;
 import shoal.codec.base.Bounds;
-import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
@@ -39,16 +30,13 @@ import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.environment.Environment;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
-import shoal.verticles.store.StoredFile;
 
 /** Does what a coordinator asks about kept prefixes. Files travel between nodes by the piece server and the fetcher. */
 public final class PrefixVerticle extends VerticleBase {
@@ -59,39 +47,26 @@ public final class PrefixVerticle extends VerticleBase {
     /** Each holds the pages of its prompt in memory until it is written. */
     private static final int MOST_WRITES = 4;
 
-    private static final int MOST_LOANS = 64;
-    private static final long LOAN_MILLIS = Duration.ofMinutes(15).toMillis();
-
     private final Peers peers;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
     private final PrefixStore shelf;
-    private final Map<Hash256, Path> loans = new HashMap<>();
+    private Loans loans;
     private WorkerExecutor readers;
     private WorkerExecutor writer;
     private PageTransfers transfers;
     private int jobs;
 
-    /** A file that was on its way during a purge must go too. */
-    private final AtomicInteger purges = new AtomicInteger();
-
     private int writes;
 
     @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
-    public PrefixVerticle(Environment environment, Peers peers, CommandBus bus, Profile profile, ShardStore store) {
+    public PrefixVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store, PrefixStore shelf) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
         this.store = store;
-        String made = profile.prefix().madeDirectory();
-        shelf = new PrefixStore(
-                made == null
-                        ? environment.defaultStore().root().resolve(PrefixStore.MADE_DIRECTORY)
-                        : environment.path(made),
-                store.root().resolve(PrefixStore.KEPT_DIRECTORY),
-                profile.prefix().quotaBytes(),
-                LOG::warn);
+        this.shelf = shelf;
     }
 
     @Override
@@ -100,19 +75,17 @@ public final class PrefixVerticle extends VerticleBase {
         writer = vertx.createSharedWorkerExecutor("prefix-write", 1, 1, TimeUnit.HOURS);
         transfers =
                 new PageTransfers(peers, readers, CacheType.of(profile.compute().cache()));
+        loans = new Loans(context, peers, bus, store, shelf, readers);
         peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));
         // They may stem from an earlier run, in which nobody noticed the damage.
         bus.listen(Addresses.FILE_DAMAGED, _ -> purge(_ -> true));
-        return onReader(shelf::tidy).recover(failure -> {
-            LOG.warn("kept prefixes cannot be listed: {}", failure.toString());
-            return Future.succeededFuture();
-        });
+        return Future.succeededFuture();
     }
 
     @Override
     public Future<?> stop() {
         transfers.close();
-        return Future.succeededFuture();
+        return loans.endAll();
     }
 
     private static void refuse(FrameStream stream, Throwable failure) {
@@ -149,7 +122,8 @@ public final class PrefixVerticle extends VerticleBase {
         Future.succeededFuture()
                 .compose(_ -> PageMessage.isIn(frame)
                         ? answer(PageMessage.of(frame), stream.peer().id()).map(PageMessage::toFrame)
-                        : answer(PrefixMessage.of(frame), stream.peer().id()).map(PrefixMessage::toFrame))
+                        : answer(PrefixMessage.of(frame), stream.peer().id(), shelf.owner(scope))
+                                .map(PrefixMessage::toFrame))
                 .onComplete(_ -> jobs--)
                 .onSuccess(answer -> stream.send(answer).onComplete(_ -> stream.end()))
                 .onFailure(failure -> refuse(stream, failure));
@@ -166,39 +140,43 @@ public final class PrefixVerticle extends VerticleBase {
         };
     }
 
-    private Future<? extends PrefixMessage> answer(PrefixMessage question, NodeId coordinator) {
+    private Future<? extends PrefixMessage> answer(PrefixMessage question, NodeId coordinator, CacheOwner owner) {
         return switch (question) {
             case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject(), false), false);
             case PrefixMessage.FindMade find -> readers.executeBlocking(() -> find(find.subject(), true), false);
-            case PrefixMessage.Lend lend -> lend(lend.subject(), lend.layers(), 0);
+            case PrefixMessage.Lend(var subject, LayerRange layers) ->
+                loans.lend(kind(subject), subject.pages(), layers, 0, owner);
             case PrefixMessage.LendRest(var subject, LayerRange layers, int from) ->
                 readers.executeBlocking(() -> longest(subject, layers), false)
                         .compose(length -> length > from
-                                ? lend(subject.upTo(length), layers, from)
+                                ? loans.lend(kind(subject), subject.pages().upTo(length), layers, from, owner)
                                 : Future.succeededFuture(new PrefixMessage.Done()));
             case PrefixMessage.Lacks(var subject, LayerRange layers) ->
                 readers.executeBlocking(
                         () -> new PrefixMessage.Held(
-                                profile.prefix().quotaBytes() == 0
+                                !shelf.admits(subject.model(), layers)
                                         ? subject.pages().positions()
                                         : shelf.continuation(kind(subject), subject.pages(), layers)),
                         false);
             case PrefixMessage.Mirror(var subject, LayerRange layers, var loan) ->
-                fetch(loan, subject, layers, Urgency.SOON)
+                loans.fetch(
+                                loan,
+                                new KeptFiles.Wish(
+                                        kind(subject), subject.pages(), layers, owner, KeptFiles.Purpose.MIRROR))
                         .onSuccess(_ -> LOG.info(
                                 "layers {}: another node's prefix of {} tokens has its second copy here",
                                 layers,
                                 subject.pages().positions()))
                         .map(new PrefixMessage.Done());
             case PrefixMessage.Purge purge -> purge(purge.model()::equals);
-            case PrefixMessage.Return back -> endLoan(back.piecesRoot()).map(new PrefixMessage.Done());
+            case PrefixMessage.Return back -> loans.end(back.piecesRoot()).map(new PrefixMessage.Done());
             case PrefixMessage.Restore restore ->
                 sessions(restore.place(), coordinator)
-                        .compose(stage -> restore(restore, stage))
+                        .compose(stage -> restore(restore, stage, owner))
                         .map(new PrefixMessage.Done());
             case PrefixMessage.Keep keep ->
                 sessions(keep.place(), coordinator)
-                        .compose(stage -> keep(keep, stage))
+                        .compose(stage -> keep(keep, stage, owner))
                         .map(new PrefixMessage.Done());
             case PrefixMessage.Found _, PrefixMessage.Held _, PrefixMessage.Lent _, PrefixMessage.Done _ ->
                 Future.failedFuture("that is no question");
@@ -226,11 +204,9 @@ public final class PrefixVerticle extends VerticleBase {
 
     /** It runs behind the writes that are under way, so that these are deleted too. */
     private Future<PrefixMessage.Done> purge(Predicate<Hash256> model) {
-        purges.incrementAndGet();
-        List.copyOf(loans.keySet()).forEach(this::endLoan);
         return writer.executeBlocking(
                 () -> {
-                    shelf.purge(model);
+                    shelf.kept.purge(model);
                     return new PrefixMessage.Done();
                 },
                 false);
@@ -243,44 +219,15 @@ public final class PrefixVerticle extends VerticleBase {
                 subject.pages().positions());
     }
 
-    private Future<PrefixMessage> lend(PrefixMessage.Subject subject, LayerRange layers, int from) {
-        if (loans.size() >= MOST_LOANS) {
-            return Future.failedFuture(MOST_LOANS + " prefixes are lent already");
-        }
-        return readers.executeBlocking(() -> offer(shelf.cut(kind(subject), subject.pages(), layers, from)), false)
-                .map(file -> {
-                    loans.put(file.piecesRoot(), file.path());
-                    vertx.setTimer(LOAN_MILLIS, _ -> endLoan(file.piecesRoot()));
-                    return new PrefixMessage.Lent(new PrefixMessage.Loan(
-                            peers.nodeId(), file.piecesRoot(), file.metainfo().length(), peers.advertised()));
-                });
-    }
-
-    private StoredFile offer(Path cut) throws IOException {
-        try {
-            return store.adopt(cut);
-        } catch (IOException failure) {
-            Files.deleteIfExists(cut);
-            throw failure;
-        }
-    }
-
-    private Future<?> endLoan(Hash256 piecesRoot) {
-        Path path = loans.remove(piecesRoot);
-        return path == null
-                ? Future.succeededFuture()
-                : onReader(() -> {
-                    store.remove(piecesRoot);
-                    Files.deleteIfExists(path);
-                });
-    }
-
-    private Future<?> restore(PrefixMessage.Restore restore, StageSessions stage) {
+    private Future<?> restore(PrefixMessage.Restore restore, StageSessions stage, CacheOwner owner) {
         PrefixMessage.Subject subject = restore.subject();
         LayerRange layers = stage.shared().stage().range();
         long begun = System.nanoTime();
         return Future.join(restore.loans().stream()
-                        .map(loan -> fetch(loan, subject, layers, Urgency.NOW))
+                        .map(loan -> loans.fetch(
+                                loan,
+                                new KeptFiles.Wish(
+                                        kind(subject), subject.pages(), layers, owner, KeptFiles.Purpose.FIRST_COPY)))
                         .toList())
                 .compose(_ -> onReader(() -> {
                     Bounds.requireRange(
@@ -300,40 +247,9 @@ public final class PrefixVerticle extends VerticleBase {
                         (System.nanoTime() - begun) / 1_000_000));
     }
 
-    private Future<?> fetch(
-            PrefixMessage.Loan loan, PrefixMessage.Subject subject, LayerRange layers, Urgency urgency) {
-        int purgesBefore = purges.get();
-        var wish = new Local.FetchFile(
-                loan.piecesRoot(),
-                UUID.randomUUID() + StoredFile.LOAN,
-                List.of(new Contact(loan.lender(), loan.addresses())),
-                new Local.Part.Whole(),
-                loan.size(),
-                null,
-                List.of(),
-                urgency,
-                true);
-        return onReader(() -> shelf.requireFits(loan.size()))
-                .compose(_ -> bus.ask(Addresses.FETCH, wish))
-                .compose(file -> onReader(() -> {
-                    if (!StoredFile.isLoan(file.path().toString())) {
-                        throw new IOException("the lender named a file that is no prefix");
-                    }
-                    shelf.take(file.path(), kind(subject), subject.pages(), layers);
-                    if (purges.get() != purgesBefore) {
-                        shelf.purge(subject.model()::equals);
-                    }
-                }))
-                .eventually(() -> onReader(() -> {
-                    if (store.find(loan.piecesRoot()).filter(StoredFile::isLoan).isPresent()) {
-                        store.remove(loan.piecesRoot());
-                    }
-                }));
-    }
-
     /** The fork is made at once, because the session may end before the writer is free. */
-    private Future<?> keep(PrefixMessage.Keep keep, StageSessions stage) {
-        if (profile.prefix().quotaBytes() == 0 || writes >= MOST_WRITES) {
+    private Future<?> keep(PrefixMessage.Keep keep, StageSessions stage, CacheOwner owner) {
+        if (!shelf.admits(keep.subject().model(), stage.shared().stage().range()) || writes >= MOST_WRITES) {
             return Future.succeededFuture();
         }
         writes++;
@@ -343,14 +259,14 @@ public final class PrefixVerticle extends VerticleBase {
                         false)
                 .compose(fork -> writer.executeBlocking(
                         () -> {
-                            fork.ifPresent(memory -> write(keep.subject(), stage.shared(), memory));
+                            fork.ifPresent(memory -> write(keep.subject(), stage.shared(), memory, owner));
                             return true;
                         },
                         false))
                 .onComplete(_ -> writes--);
     }
 
-    private void write(PrefixMessage.Subject subject, SharedStage stage, SequenceMemory memory) {
+    private void write(PrefixMessage.Subject subject, SharedStage stage, SequenceMemory memory, CacheOwner owner) {
         LayerRange layers = stage.stage().range();
         PageHashes pages = subject.pages().upTo(memory.length());
         try {
@@ -358,11 +274,11 @@ public final class PrefixVerticle extends VerticleBase {
             if (PrefixChoice.isWorthKeeping(
                     pages.positions(), have, profile.prefix().minTokens())) {
                 PrefixHeader header = PrefixStates.describe(kind(subject), layers, pages, List.of(), memory);
-                shelf.requireFits(PrefixWriter.sizeBytes(header));
                 int from = Math.min(
                         shelf.continuation(kind(subject), pages, layers),
                         pages.positions() - PageHashes.PAGE_POSITIONS);
-                shelf.keep(header.from(from), file -> PrefixStates.save(stage, memory, from, file));
+                shelf.keep(
+                        header.from(from), pages, owner, false, file -> PrefixStates.save(stage, memory, from, file));
                 LOG.info("layers {}: a prefix of {} tokens is kept on the disk", layers, pages.positions());
             }
         } catch (IOException noRoom) {

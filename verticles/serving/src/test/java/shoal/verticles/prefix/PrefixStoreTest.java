@@ -54,6 +54,7 @@ import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.Frame;
+import shoal.verticles.config.Profile;
 
 /** Real layers of random models are saved, cut, sent and loaded, and must go on to the last bit as if they had read the prompt. */
 class PrefixStoreTest {
@@ -94,7 +95,12 @@ class PrefixStoreTest {
     }
 
     private PrefixStore shelf(String name, long quota) {
-        return new PrefixStore(directory.resolve("made"), directory.resolve(name), quota, warnings::add);
+        return new PrefixStore(
+                directory.resolve("made"),
+                directory.resolve(name),
+                new Profile.Prefix(quota, 60, 16, null),
+                new CacheRules() {},
+                warnings::add);
     }
 
     /** A sequence of 64 tokens with a snapshot at 32. */
@@ -109,7 +115,23 @@ class PrefixStoreTest {
     private Path keep(PrefixStore shelf, Stage stage, int[] tokens, SequenceMemory memory) throws IOException {
         PrefixHeader header =
                 PrefixStates.describe(KIND, stage.range(), PageHashes.of(tokens, memory.length()), List.of(), memory);
-        return shelf.keep(header, writer -> PrefixStates.save(SharedStage.alone(stage), memory, writer));
+        return shelf.keep(
+                header,
+                header.pages(),
+                shelf.owner(""),
+                false,
+                writer -> PrefixStates.save(SharedStage.alone(stage), memory, writer));
+    }
+
+    static void mirror(PrefixStore from, PrefixStore to, StateKind kind, PageHashes pages, LayerRange layers, int first)
+            throws IOException {
+        Path cut = from.cut(kind, pages, layers, first, from.owner("")).path();
+        to.take(
+                cut,
+                to.reserve(
+                        new KeptFiles.Wish(kind, pages, layers, to.owner(""), KeptFiles.Purpose.MIRROR),
+                        Files.size(cut),
+                        0));
     }
 
     private static float[] logits(Stage stage, SequenceMemory memory, int[] tokens) {
@@ -141,11 +163,13 @@ class PrefixStoreTest {
         Stage front = stage(0, 0, CacheType.F16);
         first.load(KIND, pages, SharedStage.alone(front)).close();
         for (LayerRange some : List.of(front.range(), new LayerRange(1, layers - 1))) {
-            second.take(first.cut(KIND, pages, some, 0), KIND, pages, some);
+            mirror(first, second, KIND, pages, some, 0);
         }
         assertArrayEquals(
                 logits(whole, PROMPT), logits(whole, own(second.load(KIND, pages, SharedStage.alone(whole))), PROMPT));
 
+        assertTrue(
+                second.entries().stream().noneMatch(entry -> entry.label().isMirror()), "a restore makes first copies");
         int[] other = PROMPT.clone();
         other[50]++;
         SequenceMemory shared =
@@ -294,8 +318,8 @@ class PrefixStoreTest {
                 List.of(true, false, true),
                 Stream.of(used, unused, last).map(Files::exists).toList());
 
-        shelf.purge(Hash256.sha256(new byte[1])::equals);
-        shelf("measure", 0).purge(KIND.model()::equals);
+        shelf.kept.purge(Hash256.sha256(new byte[1])::equals);
+        shelf("measure", 0).kept.purge(KIND.model()::equals);
         assertEquals(List.of(), files("measure"));
 
         var tooLarge = assertThrows(IOException.class, () -> keep(shelf("kept", size - 1), whole, PROMPT, memory));
@@ -306,7 +330,7 @@ class PrefixStoreTest {
                 PrefixStates.describe(KIND, whole.range(), PageHashes.of(new int[64], 64), List.of(), memory);
         assertThrows(
                 IOException.class,
-                () -> shelf("kept", 1 << 30).keep(header, writer -> {
+                () -> shelf("kept", 1 << 30).keep(header, header.pages(), shelf.owner(""), false, writer -> {
                     PrefixStates.save(SharedStage.alone(whole), memory, writer);
                     throw new IOException("No space left on device");
                 }));

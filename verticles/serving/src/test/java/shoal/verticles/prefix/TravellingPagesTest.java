@@ -37,6 +37,7 @@ import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.TinyModels;
+import shoal.verticles.config.Profile;
 
 /** A sequence that is put together from sections' pages, or from files that continue each other, goes on with the same bits. */
 @ParameterizedClass
@@ -126,8 +127,9 @@ class TravellingPagesTest {
     @Test
     void eachTurnIsWrittenAndMirroredOnce(@TempDir Path folder) throws IOException {
         var kind = new StateKind(Hash256.ZERO, "order", "f16");
-        var desk = new PrefixStore(folder, folder.resolve("desk"), 1 << 30, Assertions::fail);
-        var laptop = new PrefixStore(folder, folder.resolve("laptop"), 1 << 30, Assertions::fail);
+        var settings = new Profile.Prefix(null, 60, 16, null);
+        var desk = new PrefixStore(folder, folder.resolve("desk"), settings, new CacheRules() {}, Assertions::fail);
+        var laptop = new PrefixStore(folder, folder.resolve("laptop"), settings, new CacheRules() {}, Assertions::fail);
         SequenceMemory memory = whole.openSequence();
         for (int to : List.of(32, 48, 80)) {
             int from = memory.length();
@@ -136,8 +138,11 @@ class TravellingPagesTest {
             desk.keep(
                     PrefixStates.describe(kind, whole.range(), pages, List.of(), memory)
                             .from(from),
+                    pages,
+                    desk.owner(""),
+                    false,
                     writer -> PrefixStates.save(SharedStage.alone(whole), memory, from, writer));
-            laptop.take(desk.cut(kind, pages, whole.range(), from), kind, pages, whole.range());
+            PrefixStoreTest.mirror(desk, laptop, kind, pages, whole.range(), from);
         }
         assertEquals(
                 80,

@@ -44,7 +44,7 @@ final class MadePrefixes {
     }
 
     PrefixStore shelf() {
-        return new PrefixStore(directory(), null, 0, line -> warn(environment, line));
+        return new PrefixStore(directory(), line -> warn(environment, line));
     }
 
     static void warn(Environment environment, String line) {

@@ -22,6 +22,7 @@ import picocli.CommandLine.Spec;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.DefaultStore;
+import shoal.verticles.disk.CacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.prefix.PrefixStore;
 import tools.jackson.databind.json.JsonMapper;
@@ -78,14 +79,13 @@ public final class PrefixCommand implements Runnable {
                 return List.of();
             }
             Path made = store.resolve(PrefixStore.MADE_DIRECTORY);
-            var entries = new ArrayList<>(
-                    new PrefixStore(made, null, 0, line -> MadePrefixes.warn(environment, line)).entries());
+            var entries =
+                    new ArrayList<>(new PrefixStore(made, line -> MadePrefixes.warn(environment, line)).entries());
             try (Stream<Path> below = Files.walk(store.toRealPath(), DEPTH)) {
-                for (Path kept : below.filter(path -> path.endsWith(PrefixStore.KEPT_DIRECTORY))
+                for (Path kept : below.filter(path -> path.endsWith(CacheFolder.NAME))
                         .sorted()
                         .toList()) {
-                    new PrefixStore(made, kept, 0, line -> MadePrefixes.warn(environment, line))
-                            .entries().stream().filter(entry -> !entry.isMade()).forEach(entries::add);
+                    entries.addAll(PrefixStore.keptIn(kept, line -> MadePrefixes.warn(environment, line)));
                 }
             }
             return entries;

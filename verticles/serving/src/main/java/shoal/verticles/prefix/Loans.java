@@ -1,0 +1,128 @@
+package shoal.verticles.prefix;
+
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import io.vertx.core.WorkerExecutor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.prefix.StateKind;
+import shoal.codec.wire.Urgency;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+
+/** Lends KV cache files to other nodes through the piece server, and fetches theirs. One event loop. */
+final class Loans {
+    private static final int MOST_LOANS = 64;
+    private static final long LOAN_MILLIS = Duration.ofMinutes(15).toMillis();
+
+    private final Context context;
+    private final Peers peers;
+    private final CommandBus bus;
+    private final ShardStore store;
+    private final PrefixStore shelf;
+    private final WorkerExecutor workers;
+    private final Map<Hash256, PrefixStore.Cut> lent = new HashMap<>();
+
+    Loans(Context context, Peers peers, CommandBus bus, ShardStore store, PrefixStore shelf, WorkerExecutor workers) {
+        this.context = context;
+        this.peers = peers;
+        this.bus = bus;
+        this.store = store;
+        this.shelf = shelf;
+        this.workers = workers;
+    }
+
+    Future<PrefixMessage> lend(StateKind kind, PageHashes pages, LayerRange layers, int from, CacheOwner owner) {
+        if (lent.size() >= MOST_LOANS) {
+            return Future.failedFuture(MOST_LOANS + " prefixes are lent already");
+        }
+        return workers.executeBlocking(() -> shelf.cut(kind, pages, layers, from, owner), false)
+                .compose(cut -> workers.executeBlocking(() -> store.adopt(cut.path()), false)
+                        .onFailure(_ -> discard(cut))
+                        .map(file -> offer(cut, file)));
+    }
+
+    private PrefixMessage offer(PrefixStore.Cut cut, StoredFile file) {
+        Hash256 root = file.piecesRoot();
+        lent.put(root, cut);
+        context.owner().setTimer(LOAN_MILLIS, _ -> end(root));
+        onRevoked(cut.room(), () -> end(root));
+        return new PrefixMessage.Lent(
+                new PrefixMessage.Loan(peers.nodeId(), root, file.metainfo().length(), peers.advertised()));
+    }
+
+    Future<?> end(Hash256 piecesRoot) {
+        return lent.remove(piecesRoot) instanceof PrefixStore.Cut cut
+                ? context.executeBlocking(() -> store.remove(piecesRoot), false).eventually(() -> discard(cut))
+                : Future.succeededFuture();
+    }
+
+    Future<?> endAll() {
+        return Future.join(List.copyOf(lent.keySet()).stream().map(this::end).toList())
+                .otherwiseEmpty();
+    }
+
+    private Future<?> discard(PrefixStore.Cut cut) {
+        return context.executeBlocking(
+                () -> {
+                    cut.room().close();
+                    return Files.deleteIfExists(cut.path());
+                },
+                false);
+    }
+
+    /** A file that the store declines fails before any byte travels. */
+    Future<?> fetch(PrefixMessage.Loan loan, KeptFiles.Wish wish) {
+        var file = new Local.FetchFile(
+                loan.piecesRoot(),
+                UUID.randomUUID() + StoredFile.LOAN,
+                List.of(new Contact(loan.lender(), loan.addresses())),
+                new Local.Part.Whole(),
+                loan.size(),
+                null,
+                List.of(),
+                wish.purpose() == KeptFiles.Purpose.MIRROR ? Urgency.SOON : Urgency.NOW,
+                true);
+        return workers.executeBlocking(() -> shelf.reserve(wish, loan.size(), 0), false)
+                .compose(room -> {
+                    var fetching = bus.ask(Addresses.FETCH, file);
+                    onRevoked(room, () -> bus.tell(Addresses.FETCH_CANCEL, loan.piecesRoot()));
+                    return fetching.compose(fetched -> workers.executeBlocking(() -> take(fetched.path(), room), false))
+                            .eventually(() -> context.executeBlocking(
+                                    () -> {
+                                        room.close();
+                                        return store.find(loan.piecesRoot())
+                                                        .filter(StoredFile::isLoan)
+                                                        .isPresent()
+                                                && store.remove(loan.piecesRoot());
+                                    },
+                                    false));
+                });
+    }
+
+    private Path take(Path fetched, KeptFiles.Reservation room) throws IOException {
+        if (!StoredFile.isLoan(fetched.toString())) {
+            throw new IOException("the lender named a file that is no prefix");
+        }
+        return shelf.take(fetched, room);
+    }
+
+    private void onRevoked(KeptFiles.Reservation room, Runnable action) {
+        Future.fromCompletionStage(room.revoked, context).onSuccess(_ -> action.run());
+    }
+}
