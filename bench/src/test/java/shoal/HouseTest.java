@@ -140,6 +140,7 @@ class HouseTest {
         may("verticles.prefix", "codec.dht", "codec.metainfo", "codec.prefix");
         may("verticles.prefix", "codec.member", "codec.models", "verticles.disk", "verticles.membership");
         may("verticles.launcher", "bridge.model", "verticles.membership");
+        may("verticles.cli.model", "verticles.order");
         may("verticles.bus", "bridge.prefix");
         may("verticles.inferencestage", "bridge.prefix");
         may("verticles.coordinator", "codec.prefix");

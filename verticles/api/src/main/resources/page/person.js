@@ -85,6 +85,7 @@ export function followPerson(onChange) {
     "click",
     () => confirm("Forget this device's key? You will need a new link. Your conversations stay.") && useKey(""),
   );
+  byId("clear-cache", HTMLElement).addEventListener("click", clearCache);
   byId("key-app", HTMLElement).hidden = !isHomeScreenApp();
   device.value = deviceName();
   // Only a tap uses the link: a messenger's preview may run this script too.
@@ -115,6 +116,29 @@ function show() {
   byId("this-device", HTMLElement).hidden = !isPersonal();
   const holder = byId("copy-key", HTMLElement);
   if (!holder.firstChild) holder.append(copyButton(() => key, "Copy this device's key"));
+}
+
+async function clearCache() {
+  const button = byId("clear-cache", HTMLButtonElement);
+  const status = byId("cache-status", HTMLElement);
+  button.disabled = true;
+  Object.assign(status, { className: "", textContent: "Clearing …" });
+  try {
+    /** @type {{pending: number, older: number}} */
+    const { pending, older } = await (await request("v1/shoal/me/clear-cache", key, undefined, {})).json();
+    const sentences = [
+      pending || older ? "Cleared, but not yet everywhere." : "Cleared on every machine.",
+      pending && "A machine that is off follows when it is back.",
+      older && "A machine with an earlier Shoal may keep a part.",
+      "Your chats stay in this browser.",
+    ];
+    status.textContent = sentences.filter(Boolean).join(" ");
+  } catch (failure) {
+    Object.assign(status, { className: "error", textContent: reasonOf(failure) });
+  } finally {
+    button.disabled = false;
+    status.scrollIntoView({ block: "nearest" });
+  }
 }
 
 /** @param {string} typed a key, or a link, maybe with the rest of the message that it came in */

@@ -26,6 +26,7 @@ import shoal.verticles.identity.LocalProof;
 import shoal.verticles.install.ProgramDesk;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.CacheClearing;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
@@ -120,6 +121,7 @@ final class OrderDesk extends VerticleBase {
                         : people.add(vertx, add);
             case Order.SetPerson set -> vertx.executeBlocking(() -> people.set(set));
             case Order.RemovePerson remove -> vertx.executeBlocking(() -> people.remove(remove));
+            case Order.ClearCaches wish -> new CacheClearing(node.peers(), node.bus(), book).clear(wish.scope());
             case Order.Configure(String key, JsonNode value) ->
                 vertx.executeBlocking(() -> {
                     new Administrator(book).configure(key, value.toString());

@@ -236,6 +236,13 @@ public record SwarmStore(Path path) {
         return SwarmBook.files(path).resolve(CacheFolder.NAME);
     }
 
+    /** An earlier version has kept them when the machine left its last swarm. A role's store has had no swarm, and stays as it is. */
+    public void deleteCachesLeftBehind() throws IOException {
+        if (Files.isDirectory(SwarmFolder.all(path)) && Files.notExists(SwarmFile.in(path))) {
+            deleteCaches();
+        }
+    }
+
     private void deleteCaches() throws IOException {
         CacheFolder.deleteTemporary(caches());
         CacheFolder.deleteKept(caches(), _ -> true);

@@ -81,6 +81,9 @@ public sealed interface Order<R extends Reply> {
     /** @param device the only one to remove; null for the whole person */
     record RemovePerson(String name, @Nullable String device) implements Order<Reply.Named> {}
 
+    /** Deletes conversations' KV caches on all machines. @param scope whose; null for everybody's */
+    record ClearCaches(@Nullable String scope) implements Order<Reply.Cleared> {}
+
     /** Signs a profile key's value for the whole swarm. */
     record Configure(String key, JsonNode value) implements Order<Reply.Done> {}
 

@@ -148,6 +148,14 @@ public sealed interface Reply {
     /** @param base64 is empty at the file's end */
     record ProgramPart(String base64) implements Reply {}
 
+    /**
+     * The names of the machines that compute.
+     *
+     * @param pending have not answered, and delete their caches when they hear of it
+     * @param older run a version that knows no clearings
+     */
+    record Cleared(List<String> cleared, List<String> pending, List<String> older) implements Reply {}
+
     record Left(boolean ownerTold) implements Reply {}
 
     /** @param cancelled the number of requests */

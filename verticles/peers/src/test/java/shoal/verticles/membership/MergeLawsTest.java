@@ -93,6 +93,11 @@ final class MergeLawsTest {
     private void change(SwarmBook at, Random random) throws IOException {
         String name = "p" + random.nextInt(2);
         var keys = new PeopleKeys(at.people());
+        at.clearings()
+                .clear(at.people().all().named(name).stream()
+                        .map(person -> CacheOwners.ofPerson(person.id()))
+                        .findFirst()
+                        .orElse(CacheOwners.ALL));
         int what = random.nextInt(9);
         switch (what > 4 && at.people().all().named(name).isEmpty() ? 4 : what) {
             case 0 -> Books.admit(at, directory.resolve("guest" + random.nextLong()), random.nextLong());
@@ -132,6 +137,7 @@ final class MergeLawsTest {
                 book.administrators(),
                 book.people().all(),
                 book.usage().value(),
+                book.clearings().value(),
                 book.models().list());
     }
 }

@@ -47,7 +47,7 @@ public final class RouteRights {
             POST /v1/shoal/proof, GET /v1/shoal/evidence/:node, GET /v1/shoal/events, GET /v1/shoal/peer,
             GET /v1/shoal/copies/:digest, GET /v1/shoal/copies/:digest/torrent, GET /v1/shoal/copies/:digest/file,
             GET /v1/shoal/copies/:digest/tabs, POST /v1/shoal/copies/:digest/tabs,
-            GET /v1/shoal/members, GET /v1/shoal/me, GET /v1/shoal/origins""",
+            GET /v1/shoal/members, GET /v1/shoal/me, POST /v1/shoal/me/clear-cache, GET /v1/shoal/origins""",
                     Caller.MANAGER,
                     "POST /api/pull, POST /api/create, POST /api/copy, DELETE /api/delete",
                     Caller.OWN_USER,

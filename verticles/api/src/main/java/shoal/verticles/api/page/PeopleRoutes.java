@@ -21,9 +21,10 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.order.Order;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Turns a person's link into a key, and tells a client who it is. @param people null in a role's process */
+/** Turns a person's link into a key, tells a client who it is, and clears its caches. @param people null in a role's process */
 public record PeopleRoutes(
         CommandBus bus,
         JsonBodies bodies,
@@ -41,6 +42,7 @@ public record PeopleRoutes(
                         .compose(body -> redeem(request, body))
                         .onFailure(request::fail));
         router.get("/v1/shoal/me").handler(this::me);
+        router.post("/v1/shoal/me/clear-cache").handler(JsonBodies::requireType).handler(this::clearCache);
     }
 
     /** No stranger's ticket gets further than this machine. */
@@ -78,6 +80,24 @@ public record PeopleRoutes(
                                 person == null || people == null
                                         ? 0
                                         : people.usage().tokensToday(person)));
+    }
+
+    /** Clients that are no person share one cache. */
+    private void clearCache(RoutingContext request) {
+        if (people == null) {
+            throw ApiException.of(
+                    400,
+                    "not_supported",
+                    "a cluster of roles has no common record of caches. On each node, run: shoal prefix rm --kept");
+        }
+        bus.give(new Order.ClearCaches(Keys.personOf(request) instanceof Person person ? person.user() : ""))
+                .onSuccess(machines -> write(
+                        request,
+                        Replies.object()
+                                .put("cleared", machines.cleared().size())
+                                .put("pending", machines.pending().size())
+                                .put("older", machines.older().size())))
+                .onFailure(request::fail);
     }
 
     private static void write(RoutingContext request, ObjectNode json) {

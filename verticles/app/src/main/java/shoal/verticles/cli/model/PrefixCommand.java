@@ -1,7 +1,9 @@
 package shoal.verticles.cli.model;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -9,6 +11,8 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -30,8 +34,14 @@ import tools.jackson.databind.json.JsonMapper;
 /** The parent command of {@code shoal prefix}; it lists the subcommands. */
 @Command(
         name = "prefix",
-        description = "Prefill a prompt prefix once, and save or share its KV cache.",
-        subcommands = {PrefixMakeCommand.class, PrefixAddCommand.class, PrefixCommand.Ls.class, PrefixCommand.Rm.class},
+        description = "Save, share or clear the KV caches of prompt prefixes.",
+        subcommands = {
+            PrefixMakeCommand.class,
+            PrefixAddCommand.class,
+            PrefixCommand.Ls.class,
+            PrefixCommand.Rm.class,
+            PrefixClearCommand.class
+        },
         mixinStandardHelpOptions = true)
 public final class PrefixCommand implements Runnable {
     @Spec
@@ -40,7 +50,7 @@ public final class PrefixCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new CommandLine.ParameterException(spec.commandLine(), "Say make, add, ls or rm.");
+        throw new CommandLine.ParameterException(spec.commandLine(), "Say make, add, ls, rm or clear.");
     }
 
     static Map<String, Object> fields(Path file, PrefixHeader header, long bytes) {
@@ -72,23 +82,36 @@ public final class PrefixCommand implements Runnable {
 
         List<PrefixStore.Entry> entries() throws IOException {
             Path store = named == null ? new MadePrefixes(environment).store() : named;
-            if (!Files.isDirectory(store)) {
-                if (named != null) {
-                    throw new IOException(store + " is no directory. Name a store with --store.");
-                }
-                return List.of();
+            if (named != null && !Files.isDirectory(store)) {
+                throw new IOException(store + " is no directory. Name a store with --store.");
             }
             Path made = store.resolve(PrefixStore.MADE_DIRECTORY);
             var entries =
                     new ArrayList<>(new PrefixStore(made, line -> MadePrefixes.warn(environment, line)).entries());
-            try (Stream<Path> below = Files.walk(store.toRealPath(), DEPTH)) {
-                for (Path kept : below.filter(path -> path.endsWith(CacheFolder.NAME))
-                        .sorted()
-                        .toList()) {
-                    entries.addAll(PrefixStore.keptIn(kept, line -> MadePrefixes.warn(environment, line)));
+            var folders = new TreeSet<Path>();
+            // A checkout has its roles in the working directory, and its swarm in the home.
+            for (Path root :
+                    List.of(store, named == null ? environment.defaultStore().machineRoot() : store)) {
+                if (Files.isDirectory(root)) {
+                    findKept(root.toRealPath(), DEPTH, folders);
                 }
             }
+            for (Path kept : folders) {
+                entries.addAll(PrefixStore.keptIn(kept, line -> MadePrefixes.warn(environment, line)));
+            }
             return entries;
+        }
+
+        /** Unlike {@code Files.walk}, it bears a running machine's files that vanish meanwhile. */
+        private static void findKept(Path folder, int depth, Set<Path> found) {
+            if (folder.endsWith(CacheFolder.NAME)) {
+                found.add(folder);
+            }
+            if (depth > 0
+                    && Files.isDirectory(folder, LinkOption.NOFOLLOW_LINKS)
+                    && folder.toFile().listFiles() instanceof File[] below) {
+                Stream.of(below).forEach(each -> findKept(each.toPath(), depth - 1, found));
+            }
         }
     }
 
@@ -165,7 +188,10 @@ public final class PrefixCommand implements Runnable {
         @Parameters(paramLabel = "NAMES", description = "Names, or their first six or more digits.")
         private List<String> names = new ArrayList<>();
 
-        @Option(names = "--kept", description = "Delete all that nodes have kept by themselves.")
+        @Option(
+                names = "--kept",
+                description =
+                        "Delete all that nodes have kept on this machine. For the whole swarm: shoal prefix clear")
         private boolean kept;
 
         @Mixin

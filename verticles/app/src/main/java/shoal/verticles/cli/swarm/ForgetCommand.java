@@ -21,6 +21,7 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmStore;
+import shoal.verticles.prefix.PrefixStore;
 
 /** Deletes the records of a swarm that this machine has left. */
 @Command(
@@ -76,10 +77,14 @@ public final class ForgetCommand implements Callable<Integer> {
         var all = new ArrayList<Kept>();
         for (String folder : List.of("", MachineStore.OWNER, MachineStore.MEMBER)) {
             var swarms = new SwarmStore(store.root().resolve(folder));
+            swarms.deleteCachesLeftBehind();
             swarms.aside().forEach(swarm -> all.add(new Kept(swarms, swarm)));
         }
         if (typed == null) {
-            environment.println(all.isEmpty() ? "This machine keeps nothing of an earlier swarm." : table(all));
+            environment.println(
+                    all.isEmpty()
+                            ? "This machine keeps nothing of an earlier swarm. Only models' files may remain."
+                            : table(all));
             return CommandLine.ExitCode.OK;
         }
         List<Kept> meant = all.stream()
@@ -108,6 +113,7 @@ public final class ForgetCommand implements Callable<Integer> {
     private void forget(Kept kept) throws IOException {
         say("This deletes what this machine has kept of \"" + kept.name() + "\":");
         say("- its members, their removals, its settings and its certificates");
+        say("- any cached conversations that an earlier Shoal has left");
         if (!kept.people().isEmpty()) {
             say("- the keys of " + String.join(", ", kept.people()));
         }
@@ -118,6 +124,7 @@ public final class ForgetCommand implements Callable<Integer> {
         if (!yes && !(environment.isInteractive() && Terminal.confirms(environment, "Delete that?"))) {
             throw new IOException("nothing is deleted. To do it without a question, pass --yes.");
         }
+        PrefixStore.deleteUnowned(kept.store.caches());
         kept.store.forget(kept.swarm);
         say("\"" + kept.name() + "\" is forgotten.");
     }

@@ -73,16 +73,16 @@ final class InvitationText {
             return "Its holder never sees other people's prompts or answers.";
         }
         if (isPrivate) {
-            return "Its holder computes layers, from which an expert could rebuild text. It may\n"
+            return "Its holder computes and caches layers, from which an expert could rebuild text.\nIt may "
                     + (mayCoordinate
                             ? "come to see all text if the swarm stops being private."
                             : "never stand by or coordinate.");
         }
         return mayCoordinate
                 ? "Its holder may come to see all text, by standing by or coordinating. For one\n"
-                        + "that never does: shoal invite --no-standby"
-                : "Its holder never stands by or coordinates, so it is not given the swarm's text.\n"
-                        + "The layers that it computes can still reveal text: see shoal up --private.";
+                        + "that only computes: shoal invite --no-standby"
+                : "Its holder never stands by or coordinates. It can still rebuild text from the\n"
+                        + "layers that it computes, whose cache lies on its disk: see shoal up --private.";
     }
 
     /** The invitations that can still be used, and those by which present members have come. */

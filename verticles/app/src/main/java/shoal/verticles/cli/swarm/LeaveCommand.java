@@ -49,7 +49,7 @@ public final class LeaveCommand implements Callable<Integer> {
         found.book().end();
         awaitEnd(found);
         environment.println("This machine has left \"" + name + "\"; the model's files stay in " + found.path()
-                + ".\nThe swarm's records are set aside, and shoal forget deletes them."
+                + ".\nIts cached conversations are deleted.\nThe swarm's records are set aside, and shoal forget deletes them."
                 + (told
                         ? ""
                         : "\nThe owner was not told, and takes it off the list with: shoal remove "

@@ -1,0 +1,93 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.testbed.Computer;
+import shoal.verticles.testbed.Testbed;
+
+/** Whose conversations lie on which disk, while people and machines come and go. */
+@Tag("members")
+final class CacheStoryTest {
+    private static final String SHORT_PROMPTS = "--set=prefix.minTokens=64";
+
+    @Test
+    void aCacheGoesFromEveryMachineWithItsOwner(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.story(directory)) {
+            Computer desk = testbed.on("desk")
+                    .up(
+                            SHORT_PROMPTS,
+                            "--set=coordinator.nodes=2",
+                            "--set=coordinator.groups=never",
+                            "--set=coordinator.spares=0");
+            Computer laptop = testbed.on("laptop")
+                    .join(desk.invitation("--no-standby"), SHORT_PROMPTS)
+                    .awaitStart();
+            desk.command("pull", Checkout.MODEL.toString());
+            String ann = desk.command("people", "add", "Ann", "--key");
+            String ben = desk.command("people", "add", "Ben", "--key");
+            cachedTokens(desk, ann);
+            cachedTokens(desk, ben);
+            awaitOwners(2, desk, laptop);
+            assertTrue(cachedTokens(desk, ann) > 64);
+
+            assertEquals(
+                    Checkout.JSON.readTree("{\"cleared\":2,\"pending\":0,\"older\":0}"),
+                    Checkout.JSON.readTree(desk.request("POST", "/v1/shoal/me/clear-cache", "{}", "X-Api-Key", ann)
+                            .body()));
+            assertEquals(List.of(1L, 1L), List.of(owners(desk), owners(laptop)));
+            assertEquals(0, cachedTokens(desk, ann), "the memory has forgotten it too");
+            assertTrue(cachedTokens(desk, ben) > 64);
+
+            assertEquals("The cached conversations are deleted on desk, laptop.", laptop.command("prefix", "clear"));
+            assertEquals(List.of(0L, 0L), List.of(owners(desk), owners(laptop)));
+            assertEquals(List.of(0, 0), List.of(cachedTokens(desk, ann), cachedTokens(desk, ben)));
+            awaitOwners(2, desk, laptop);
+
+            laptop.crash();
+            desk.command("people", "remove", "Ben");
+            assertEquals(List.of(1L, 2L), List.of(owners(desk), owners(laptop)));
+            awaitOwners(1, laptop.restart().awaitStart());
+
+            desk.command("remove", "laptop", "--yes");
+            awaitOwners(0, laptop);
+            desk.command("rm", Checkout.MODEL.getFileName().toString());
+            assertEquals(0, owners(desk));
+        }
+    }
+
+    private static int cachedTokens(Computer machine, String key) {
+        String body = Checkout.JSON
+                .createObjectNode()
+                .put("model", Checkout.MODEL.getFileName().toString())
+                .put("prompt", "Once upon a time there was a cat. ".repeat(32))
+                .put("max_tokens", 2)
+                .toString();
+        return Checkout.JSON
+                .readTree(machine.request("POST", "/v1/completions", body, "X-Api-Key", key)
+                        .body())
+                .requiredAt("/usage/prompt_tokens_details/cached_tokens")
+                .asInt();
+    }
+
+    private static long owners(Computer machine) {
+        return machine.command("prefix", "ls", "--json")
+                .lines()
+                .map(line ->
+                        Path.of(Checkout.JSON.readTree(line).required("file").asString()))
+                .map(file -> file.getFileName().toString().split("\\.")[1])
+                .distinct()
+                .count();
+    }
+
+    private static void awaitOwners(int count, Computer... machines) throws Exception {
+        for (Computer machine : machines) {
+            Testbed.await(() -> owners(machine) == count, machine::said);
+        }
+    }
+}

@@ -1,0 +1,84 @@
+package shoal.verticles.membership;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.command.CommandException;
+import shoal.codec.internal.wire.Extension;
+import shoal.codec.member.Member;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Right;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.order.Reply;
+import shoal.verticles.peer.Peers;
+
+/** Clears KV caches on all machines of a swarm. One event loop. */
+public record CacheClearing(Peers peers, CommandBus bus, SwarmBook book) {
+    /** A machine that is on answers well within this time. */
+    private static final Duration PATIENCE = Duration.ofSeconds(5);
+
+    private enum Outcome {
+        CLEARED,
+        PENDING,
+        OLDER
+    }
+
+    /**
+     * It clears twice, since a machine that has not yet heard of the first time may hand a cache to one that has.
+     *
+     * @param scope null for everybody's
+     */
+    public Future<Reply.Cleared> clear(@Nullable String scope) {
+        String owner = scope == null ? CacheOwners.ALL : CacheOwners.ofScope(scope);
+        if (!ClearingBook.mayClear(book.right(), owner)) {
+            return Future.failedFuture(
+                    new CommandException(
+                            ErrorCode.NOT_ALLOWED,
+                            "this machine was not invited to compute, so it may not clear the swarm's caches. Run this on one that computes."));
+        }
+        var outcomes = new LinkedHashMap<Member, Outcome>();
+        book.roster().members().stream()
+                .filter(member -> member.right().includes(Right.COMPUTE))
+                .forEach(member -> outcomes.put(member, Outcome.CLEARED));
+        return round(owner, outcomes)
+                .compose(_ -> round(owner, outcomes))
+                .map(_ -> new Reply.Cleared(
+                        names(outcomes, Outcome.CLEARED),
+                        names(outcomes, Outcome.PENDING),
+                        names(outcomes, Outcome.OLDER)));
+    }
+
+    private Future<?> round(String owner, Map<Member, Outcome> outcomes) {
+        List<Member> told = outcomes.keySet().stream()
+                .filter(member ->
+                        outcomes.get(member) == Outcome.CLEARED && !member.id().equals(book.machine()))
+                .toList();
+        return peers.vertx()
+                .executeBlocking(Executors.callable(() -> book.clearings().clear(owner)), false)
+                .compose(_ -> Future.all(told.stream()
+                        .map(member -> tell(member).map(outcome -> outcomes.put(member, outcome)))
+                        .toList()));
+    }
+
+    private Future<Outcome> tell(Member member) {
+        return peers.connect(member.id())
+                .compose(peer -> peer.has(Extension.KV)
+                        ? bus.ask(Addresses.EXCHANGE_RECORDS, member.id()).map(Outcome.CLEARED)
+                        : Future.succeededFuture(Outcome.OLDER))
+                .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .otherwise(Outcome.PENDING);
+    }
+
+    private static List<String> names(Map<Member, Outcome> outcomes, Outcome wanted) {
+        return outcomes.keySet().stream()
+                .filter(member -> outcomes.get(member) == wanted)
+                .map(Member::name)
+                .toList();
+    }
+}
