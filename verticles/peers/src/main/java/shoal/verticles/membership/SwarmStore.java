@@ -205,7 +205,10 @@ public record SwarmStore(Path path) {
         if (present != null) {
             copyAside(present);
         }
-        if (present == null || !present.folder.id().equals(next.folder.id())) {
+        // With a lesser right the machine may never compute again, and nothing else would then delete them.
+        if (present == null
+                || !present.folder.id().equals(next.folder.id())
+                || !next.right().includes(present.right())) {
             deleteCaches();
         }
         next.file().write(SwarmFile.in(path));

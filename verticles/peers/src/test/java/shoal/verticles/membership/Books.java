@@ -33,11 +33,15 @@ final class Books {
 
     /** What the inviter answers to the machine of that store. */
     static Frame.Admitted admit(SwarmBook inviter, Path store, long serial) throws IOException {
+        return admit(inviter, store, serial, Right.COMPUTE);
+    }
+
+    static Frame.Admitted admit(SwarmBook inviter, Path store, long serial, Right right) throws IOException {
         var member = new Member(
                 serial,
                 SwarmBook.machineKey(store).nodeId(),
                 store.getFileName().toString(),
-                Right.COMPUTE,
+                right,
                 false,
                 false,
                 List.of());
@@ -48,10 +52,7 @@ final class Books {
                         : known.withRoster(known.signedRoster().with(member).sign(inviter.key())),
                 inviter.rosters.ledger());
         return new Frame.Admitted(
-                new Membership(serial, member.id(), Right.COMPUTE)
-                        .sign(inviter.key())
-                        .toBytes(),
-                inviter.news());
+                new Membership(serial, member.id(), right).sign(inviter.key()).toBytes(), inviter.news());
     }
 
     static SwarmBook join(SwarmBook inviter, Path store, long serial) throws IOException {

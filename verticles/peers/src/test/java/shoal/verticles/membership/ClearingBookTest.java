@@ -87,6 +87,16 @@ final class ClearingBookTest {
     }
 
     @Test
+    void cachesGoWhenTheMachineIsInvitedAgainOnlyToAsk() throws IOException {
+        var store = new SwarmStore(laptop.store());
+        Path kept = Files.createFile(Files.createDirectories(store.caches()).resolve("a.0-1.kept"));
+        store.admitted(desk.machine(), Books.admit(desk, store.path(), 2));
+        assertTrue(Files.exists(kept));
+        store.admitted(desk.machine(), Books.admit(desk, store.path(), 3, Right.ASK));
+        assertFalse(Files.exists(kept));
+    }
+
+    @Test
     void cachesGoWithTheMembershipWhileNothingRuns() throws IOException {
         var store = new SwarmStore(laptop.store());
         Path kept = Files.createFile(Files.createDirectories(store.caches()).resolve("a.0-1.kept"));
