@@ -20,7 +20,7 @@ import shoal.verticles.peer.Peers;
 
 /** Clears KV caches on all machines of a swarm. One event loop. */
 public record CacheClearing(Peers peers, CommandBus bus, SwarmBook book) {
-    /** A machine that is on answers well within this time. */
+    /** For a connection. The exchange has a longer limit of its own, since it waits until the files are deleted. */
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
     private enum Outcome {
@@ -68,10 +68,10 @@ public record CacheClearing(Peers peers, CommandBus bus, SwarmBook book) {
 
     private Future<Outcome> tell(Member member) {
         return peers.connect(member.id())
+                .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(peer -> peer.has(Extension.KV)
                         ? bus.ask(Addresses.EXCHANGE_RECORDS, member.id()).map(Outcome.CLEARED)
                         : Future.succeededFuture(Outcome.OLDER))
-                .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                 .otherwise(Outcome.PENDING);
     }
 
