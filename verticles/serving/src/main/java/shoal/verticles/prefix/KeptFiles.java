@@ -262,6 +262,7 @@ final class KeptFiles implements CacheSpace.Caches {
 
     /** Deletes what the rules, its age or a lowered limit no longer allow. Call it once before the swarm's records can change. */
     void sweep() throws IOException {
+        BusyFiles.reclaim(); // On Windows, a file that was in use when it went has only lost its name.
         synchronized (this) {
             Instant now = Instant.now();
             // The age of an earlier version's files, and of those from a clock that was ahead, counts from now.
@@ -325,10 +326,19 @@ final class KeptFiles implements CacheSpace.Caches {
                 .forEach(each -> each.revoked.complete(true));
     }
 
+    /** A file that another program holds open does not keep the others. */
     private void delete(List<Entry> going) throws IOException {
+        IOException failure = null;
         for (Entry entry : going) {
-            BusyFiles.delete(entry.path());
-            heldBytes -= entry.size();
+            try {
+                BusyFiles.delete(entry.path());
+                heldBytes -= entry.size();
+            } catch (IOException refused) {
+                failure = refused;
+            }
+        }
+        if (failure != null) {
+            throw failure;
         }
     }
 }
