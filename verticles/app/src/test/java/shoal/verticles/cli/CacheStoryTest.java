@@ -8,6 +8,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.hub.LocalHub;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 
@@ -43,6 +44,7 @@ final class CacheStoryTest {
             assertEquals(List.of(1L, 1L), List.of(owners(desk), owners(laptop)));
             assertEquals(0, cachedTokens(desk, ann), "the memory has forgotten it too");
             assertTrue(cachedTokens(desk, ben) > 64);
+            awaitOwners(2, desk, laptop);
 
             assertEquals("The cached conversations are deleted on desk, laptop.", laptop.command("prefix", "clear"));
             assertEquals(List.of(0L, 0L), List.of(owners(desk), owners(laptop)));
@@ -57,6 +59,26 @@ final class CacheStoryTest {
             desk.command("remove", "laptop", "--yes");
             awaitOwners(0, laptop);
             desk.command("rm", Checkout.MODEL.getFileName().toString());
+            assertEquals(0, owners(desk));
+        }
+    }
+
+    @Test
+    void aPullTakesTheRoomOfACache(@TempDir Path directory) throws Exception {
+        try (var hub = new LocalHub();
+                Testbed testbed = Checkout.story(directory)) {
+            byte[] model = Checkout.variant(1);
+            hub.files.put("tales.gguf", model);
+            Computer desk = testbed.on("desk")
+                    .variable("HF_ENDPOINT", hub.endpoint())
+                    .variable("HF_HUB_OFFLINE", "0")
+                    .variable("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1")
+                    .up(Checkout.MODEL.toString(), SHORT_PROMPTS, "--set=store.quotaBytes=" + (model.length + 4096))
+                    .awaitLine("ready on ");
+            cachedTokens(desk, desk.command("people", "add", "Ann", "--key"));
+            awaitOwners(1, desk);
+
+            desk.command("pull", "hf.co/" + LocalHub.REPOSITORY);
             assertEquals(0, owners(desk));
         }
     }
