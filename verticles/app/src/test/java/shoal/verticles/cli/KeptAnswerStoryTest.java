@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.http.HttpClient;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
@@ -40,7 +41,7 @@ final class KeptAnswerStoryTest {
             assertEquals(price, used(desk, ben), "a repeated request is the same answer");
 
             leaveAfterFirstWords(desk, question(desk, 2), ann);
-            leaveAfterFirstWords(laptop, HttpRequest.newBuilder(laptop.page().resolve(path(2))), ann);
+            awaitCopy(laptop, path(2), ann);
             desk.crash();
             laptop.command("members");
             long paid = used(laptop, ann);
@@ -141,17 +142,28 @@ final class KeptAnswerStoryTest {
                 .POST(HttpRequest.BodyPublishers.ofString(QUESTION));
     }
 
-    private static void leaveAfterFirstWords(Computer machine, HttpRequest.Builder request, String key)
-            throws Exception {
+    /** A machine without a copy hands the request on, and passes back no header but the content type. */
+    static void awaitCopy(Computer machine, String path, String key) throws Exception {
+        Testbed.await(
+                () -> leaveAfterFirstWords(
+                                machine, HttpRequest.newBuilder(machine.page().resolve(path)), key)
+                        .firstValue("Cache-Control")
+                        .isPresent(),
+                () -> "no copy of the answer has come");
+    }
+
+    private static HttpHeaders leaveAfterFirstWords(Computer machine, HttpRequest.Builder request, String key) {
         try (HttpClient http = HttpClient.newBuilder()
-                        .version(HttpClient.Version.HTTP_1_1)
-                        .executor(task -> machine.threads().newThread(task).start())
-                        .build();
-                Stream<String> lines = http.sendAsync(
-                                request.header(KEY, key).build(), HttpResponse.BodyHandlers.ofLines())
-                        .join()
-                        .body()) {
-            assertTrue(lines.anyMatch(line -> line.contains("delta")));
+                .version(HttpClient.Version.HTTP_1_1)
+                .executor(task -> machine.threads().newThread(task).start())
+                .build()) {
+            HttpResponse<Stream<String>> response = http.sendAsync(
+                            request.header(KEY, key).build(), HttpResponse.BodyHandlers.ofLines())
+                    .join();
+            try (Stream<String> lines = response.body()) {
+                assertTrue(lines.anyMatch(line -> line.contains("delta")));
+            }
+            return response.headers();
         }
     }
 

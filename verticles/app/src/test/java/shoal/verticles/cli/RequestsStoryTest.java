@@ -156,12 +156,14 @@ final class RequestsStoryTest {
         var kept = ask(desk, KEPT, LONG, ann);
         String id = awaitRow(desk, "Ann .*writing, \\d\\d+ tokens");
 
+        KeptAnswerStoryTest.awaitCopy(laptop, KEPT, ann);
         laptop.cut();
         assertTrue(desk.command("ps").contains(id));
         awaitRow(laptop, "Ann "); // The laptop takes the desk for dead, and goes on with its copy.
         desk.command("cancel", id);
         assertCancelled(kept);
         laptop.reconnect();
+        testbed.await(() -> laptop.request("GET", KEPT, "", KEY, ann).body().contains("request_cancelled"));
         testbed.await(() -> !laptop.command("ps").contains("Ann"));
         desk.crash();
         String copy = laptop.request("GET", KEPT, "", KEY, ann).body();

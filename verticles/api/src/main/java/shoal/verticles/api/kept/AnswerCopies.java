@@ -197,9 +197,10 @@ final class AnswerCopies {
                     if (!isOrphan.getAsBoolean()) {
                         return;
                     }
-                    if (others.stream().anyMatch(other -> other.is("whole") || other.is("stopped"))) {
+                    if (others.stream()
+                            .anyMatch(other -> other.is("whole") && waitsInVain(copy) || other.is("stopped"))) {
                         shelf.remove(copy);
-                    } else if (others.stream().anyMatch(other -> other.is("writes"))) {
+                    } else if (others.stream().anyMatch(other -> other.is("writes") || other.is("whole"))) {
                         watch(copy, rank);
                     } else {
                         copy.term += rank;
@@ -208,6 +209,14 @@ final class AnswerCopies {
                 });
             }
         });
+    }
+
+    /** An answer that is whole elsewhere stays here until that copy replaces it, since the other machine may die first. */
+    private static boolean waitsInVain(KeptAnswer answer) {
+        if (answer.overtakenNanos == null) {
+            answer.overtakenNanos = System.nanoTime();
+        }
+        return System.nanoTime() - answer.overtakenNanos > LINGER_NANOS;
     }
 
     /** Sends what this machine writes, until the holders have its end. */
@@ -293,7 +302,8 @@ final class AnswerCopies {
                         } else if (isCurrent()
                                 && !transcript.isWhole()
                                 && (reply.is("whole")
-                                        || otherTerm > answer.term
+                                        ? waitsInVain(answer)
+                                        : otherTerm > answer.term
                                                 && !answer.outbids(
                                                         otherTerm,
                                                         reply.json.path("reach").asInt(0)))) {

@@ -29,6 +29,9 @@ final class KeptAnswer {
     /** When it last grew, or its writer last spoke. */
     long newsNanos = System.nanoTime();
 
+    /** When another machine first said that it has the whole answer. */
+    @Nullable Long overtakenNanos;
+
     /** As {@link AnswerWriter#copied}. */
     final Promise<Void> copied = Promise.promise();
 
