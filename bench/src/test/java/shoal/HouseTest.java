@@ -685,6 +685,9 @@ class HouseTest {
                 "codec.member",
                 "codec.wire");
         may("verticles.api", "verticles.api.kept");
+        may("codec.kept", "codec.base", "codec.member", "codec.wire");
+        may("verticles.api.kept", "codec.kept", "codec.member", "verticles.driver", "verticles.trace");
+        may("verticles.api.kept", "verticles.api.openai");
         List.of("verticles.api", "verticles.api.routing").forEach(user -> may(user, "verticles.api.requests"));
         may("verticles.api.requests", "codec.base", "codec.member", "codec.people", "codec.residency", "codec.wire");
         may("verticles.api.requests", "verticles.api.http", "verticles.bus", "verticles.membership");
