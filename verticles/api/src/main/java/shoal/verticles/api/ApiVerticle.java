@@ -36,6 +36,7 @@ import shoal.verticles.api.http.RequestBudget;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.api.http.Visitors;
+import shoal.verticles.api.kept.Askers;
 import shoal.verticles.api.kept.KeptRoutes;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.ModelRoutes;
@@ -236,12 +237,14 @@ public final class ApiVerticle extends VerticleBase {
                 pictures,
                 proxy,
                 own,
-                new OnDemand(bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
+                new OnDemand(vertx, bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
                 new Meter(people),
                 requests,
-                new RequestQueues(vertx, queueing, pictures::user, metrics));
+                new RequestQueues(vertx, queueing, metrics));
         var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
-        var kept = new KeptRoutes(endpoint, profile.cluster().name(), inner, models, bodies, people);
+        var openAi = new OpenAiRoutes(models, generator);
+        var kept = new KeptRoutes(
+                endpoint, profile.cluster().name(), openAi, bodies, metrics, tracer, new Askers(book, people));
         atStop.add(kept::close);
         if (people != null) {
             atStop.add(people.onChange(() -> context.runOnContext(_ -> {
@@ -277,7 +280,7 @@ public final class ApiVerticle extends VerticleBase {
         router.post().handler(budget::settle);
 
         kept.mount(router, keepAlive);
-        new OpenAiRoutes(models, generator).mount(router);
+        openAi.mount(router);
         new AnthropicRoutes(models, generator).mount(router);
         new OllamaRoutes(models, generator, bodies).mount(router);
         new LlamaCppRoutes(models, generator, coordinating.get().coordinator().sequences()).mount(router);

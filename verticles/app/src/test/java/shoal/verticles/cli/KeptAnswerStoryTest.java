@@ -11,6 +11,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -26,6 +27,8 @@ final class KeptAnswerStoryTest {
     private static final String KEY = "X-Api-Key";
     private static final String QUESTION =
             "{\"prompt\":\"Once\",\"max_tokens\":480,\"ignore_eos\":true,\"temperature\":1,\"seed\":7}";
+
+    private static final String SHORT = QUESTION.replace("480", "8");
 
     @Test
     void anAnswerOutlivesItsClientAndItsMachineAndIsChargedOnce(@TempDir Path directory) throws Exception {
@@ -72,8 +75,7 @@ final class KeptAnswerStoryTest {
                     "a stop may overtake its question");
 
             desk.up().awaitStart();
-            // The laptop serves the answer too, so only a machine that is cut off shows that it has a copy.
-            Testbed.await(() -> holdsAlone(desk, laptop, ann), () -> "the machine that has returned gets no copy");
+            awaitCopy(desk, path(2), ann);
         }
     }
 
@@ -101,6 +103,35 @@ final class KeptAnswerStoryTest {
         }
     }
 
+    @Test
+    void anAnswerStaysWithThoseWhoCouldSeeItWhenItWasAsked(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.storyWithLinks(directory)) {
+            Computer desk = testbed.on("desk").up(Checkout.MODEL.toString()).awaitStart();
+            Computer guest =
+                    testbed.on("guest").join(desk.invitation("--right", "ask")).awaitStart();
+            String ann = desk.command("people", "add", "Ann", "--key");
+            String ben = desk.command("people", "add", "Ben", "--key");
+            guest.awaitOutput("Ben", "people");
+            events(desk.request("POST", path(1), SHORT, KEY, ann));
+            events(desk.request("POST", path(3), SHORT, KEY, ann));
+
+            testbed.await(
+                    () -> guest.request("GET", path(3), "", KEY, ann).body().contains("Fetch this one at desk"));
+            assertEquals(404, guest.request("GET", path(3), "", KEY, ben).statusCode());
+            assertEquals(404, guest.request("GET", path(4), "", KEY, ann).statusCode());
+            guest.request("POST", path(3) + "/stop", "{}", KEY, ann);
+            testbed.await(
+                    () -> desk.request("GET", path(3), "", KEY, ann).body().contains("was stopped"));
+
+            Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
+            laptop.awaitOutput("Ann", "people");
+            events(desk.request("POST", path(2), SHORT, KEY, ann));
+            awaitCopy(laptop, path(2), ann);
+            desk.crash();
+            assertEquals(404, laptop.request("GET", path(1), "", KEY, ann).statusCode());
+        }
+    }
+
     private static String reason(JsonNode event) {
         return event.at("/choices/0/finish_reason").asString();
     }
@@ -120,16 +151,8 @@ final class KeptAnswerStoryTest {
             assertFalse(
                     text(events(desk.request("POST", path(2), large, KEY, ann))).isEmpty());
 
-            Testbed.await(() -> holdsAlone(laptop, desk, ann), () -> "the laptop gets no copy");
+            awaitCopy(laptop, path(2), ann);
         }
-    }
-
-    private static boolean holdsAlone(Computer machine, Computer other, String key) {
-        machine.command("status");
-        other.cut();
-        int status = machine.request("GET", path(2), "", KEY, key).statusCode();
-        other.reconnect();
-        return status == 200;
     }
 
     private static String path(int number) {
@@ -144,26 +167,29 @@ final class KeptAnswerStoryTest {
 
     /** A machine without a copy hands the request on, and passes back no header but the content type. */
     static void awaitCopy(Computer machine, String path, String key) throws Exception {
+        var request = HttpRequest.newBuilder(machine.page().resolve(path));
         Testbed.await(
-                () -> leaveAfterFirstWords(
-                                machine, HttpRequest.newBuilder(machine.page().resolve(path)), key)
-                        .firstValue("Cache-Control")
+                () -> firstWords(machine, request, key)
+                        .flatMap(headers -> headers.firstValue("Cache-Control"))
                         .isPresent(),
                 () -> "no copy of the answer has come");
     }
 
-    private static HttpHeaders leaveAfterFirstWords(Computer machine, HttpRequest.Builder request, String key) {
+    private static void leaveAfterFirstWords(Computer machine, HttpRequest.Builder request, String key) {
+        assertTrue(firstWords(machine, request, key).isPresent());
+    }
+
+    private static Optional<HttpHeaders> firstWords(Computer machine, HttpRequest.Builder request, String key) {
         try (HttpClient http = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
                 .executor(task -> machine.threads().newThread(task).start())
                 .build()) {
             HttpResponse<Stream<String>> response = http.sendAsync(
-                            request.header(KEY, key).build(), HttpResponse.BodyHandlers.ofLines())
+                            request.setHeader(KEY, key).build(), HttpResponse.BodyHandlers.ofLines())
                     .join();
             try (Stream<String> lines = response.body()) {
-                assertTrue(lines.anyMatch(line -> line.contains("delta")));
+                return lines.filter(line -> line.contains("delta")).findFirst().map(_ -> response.headers());
             }
-            return response.headers();
         }
     }
 

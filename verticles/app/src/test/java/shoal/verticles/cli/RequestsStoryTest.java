@@ -176,10 +176,35 @@ final class RequestsStoryTest {
     }
 
     @Test
+    void lockingAPhoneOutEndsItsAnswerAlsoAtASuccessor() throws Exception {
+        start(NO_MEMORY);
+        String phone = desk.command("people", "add", "Ann", "--key", "--device", "phone");
+        Computer laptop = join("laptop");
+        String other = KEPT.replace("kept-1", "kept-2");
+        attic.link(SLOW);
+        var _ = ask(laptop, KEPT, LONG, phone);
+        var _ = ask(desk, other, LONG, ann);
+        KeptAnswerStoryTest.awaitCopy(desk, KEPT, ann);
+        laptop.crash();
+        desk.awaitOutput("2 requests", "ps");
+
+        desk.command("people", "remove", "Ann", "--device", "phone");
+
+        assertTrue(desk.request("GET", KEPT, "", KEY, ann).body().contains("was stopped"));
+        KeptAnswerStoryTest.awaitCopy(desk, other, ann);
+        desk.awaitOutput("1 request\n", "ps");
+    }
+
+    @Test
     void aPrivateSwarmListsARequestOnceAndUntilItsClientLeaves() throws Exception {
         start("--private", "--set=compute.memoryBytes=4500000");
         Computer guest = join("guest", "--right", "ask");
+        String kept = ask(guest, KEPT, LONG.replace("480", "8"), ann).join().body();
+        assertTrue(kept.contains("\"content\"") && kept.contains("\"completion_tokens\":8"), kept);
         attic.link(SLOW);
+        var handedOn = ask(guest, KEPT.replace("kept-1", "kept-2"), LONG, ann);
+        desk.command("cancel", awaitRow(desk, "Ann .*writing"));
+        assertCancelled(handedOn);
         for (Computer canceller : List.of(desk, guest)) {
             var answer = ask(guest, TEXTS, LONG, ann);
             awaitRow(desk, "Ann .*writing");

@@ -98,7 +98,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
         }
         Promise<Local.Embedded> result = Promise.promise();
         OwnedAnswer answer = models.own(
-                request,
+                models.pictures().requester(request),
                 model,
                 call.request().by(models.pictures().user(request)),
                 news -> {

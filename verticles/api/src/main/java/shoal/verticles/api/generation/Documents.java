@@ -20,6 +20,7 @@ import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.Warnings;
 import shoal.verticles.api.routing.Pictures;
 import shoal.verticles.api.routing.RequestQueues;
+import shoal.verticles.api.routing.Requester;
 import shoal.verticles.bus.Local;
 import shoal.verticles.document.Document;
 import shoal.verticles.document.DocumentFault;
@@ -82,7 +83,7 @@ public final class Documents {
 
     /** Answers {@code POST /v1/shoal/documents}. */
     public void answer(RoutingContext request) {
-        queues.turn(request, RequestQueues.Work.DOCUMENTS, "", 1)
+        queues.turn(pictures.requester(request), RequestQueues.Work.DOCUMENTS, "", 1)
                 .compose(_ -> bodies.read(request))
                 .compose(body -> {
                     String given = body.hasNonNull("name")
@@ -98,7 +99,7 @@ public final class Documents {
                                 }
                                 throw ApiException.wrong("data", name + NO_BASE64);
                             })
-                            .compose(sent -> read(request, sent))
+                            .compose(sent -> read(pictures.requester(request), sent))
                             .map(document -> json(document, name));
                 })
                 .onFailure(request::fail)
@@ -126,8 +127,8 @@ public final class Documents {
     }
 
     /** Puts its text in the place of each file of a conversation, or why it has none. */
-    Future<?> readAll(RoutingContext request, ObjectNode body, Warnings warnings) {
-        return bodies.onWorker(request, () -> readAllButPacked(body, warnings))
+    Future<?> readAll(Requester request, ObjectNode body, Warnings warnings) {
+        return bodies.onWorker(request.user(), () -> readAllButPacked(body, warnings))
                 .compose(packed -> Future.all(packed.stream()
                         .map(sent -> read(request, sent).map(document -> {
                             replace(sent.part, document, warnings);
@@ -163,8 +164,8 @@ public final class Documents {
         document.refusal("the file").ifPresentOrElse(part::fail, () -> part.replaceBy(document.text()));
     }
 
-    private Future<Document> read(RoutingContext request, Sent sent) {
-        String user = pictures.user(request);
+    private Future<Document> read(Requester request, Sent sent) {
+        String user = request.user();
         var key = new Key(Users.scope(user), sent.hash, sent.pages);
         if (kept.get(key) instanceof Document known) {
             return Future.succeededFuture(known);
@@ -173,7 +174,7 @@ public final class Documents {
             if (kept.get(key) instanceof Document known) {
                 return Future.succeededFuture(known);
             }
-            if (request.response().closed()) {
+            if (request.isOver()) {
                 return Future.failedFuture(ApiException.refused("the client has left"));
             }
             return readers.executeBlocking(() -> readNow(sent.bytes, sent.pages), false)

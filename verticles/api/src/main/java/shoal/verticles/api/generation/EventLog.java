@@ -5,6 +5,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.api.routing.AbsentRequester;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -13,18 +15,25 @@ import tools.jackson.databind.node.ObjectNode;
  */
 final class EventLog {
     private final Framing framing;
+    private final @Nullable AbsentRequester absent;
     private final List<String> events = new ArrayList<>();
     /** The listeners, and the number of the next event that each lacks. */
     private final Map<HttpServerResponse, Integer> hearers = new HashMap<>();
 
     private boolean over;
 
-    EventLog(Framing framing) {
+    /** @param absent gets the events as they are, and then none is kept */
+    EventLog(Framing framing, @Nullable AbsentRequester absent) {
+        this.absent = absent;
         this.framing = framing;
     }
 
     void add(ObjectNode event) {
-        add(framing.event(event));
+        if (absent != null) {
+            absent.event(event);
+        } else {
+            add(framing.event(event));
+        }
     }
 
     private void add(String data) {
@@ -38,11 +47,17 @@ final class EventLog {
 
     /** A comment has no number and is not kept; clients' parsers skip it. */
     void comment(String text) {
+        if (absent != null) {
+            absent.comment(text);
+        }
         hearers.keySet().forEach(hearer -> hearer.write(framing.comment(text)));
     }
 
     /** The last event. */
     void end() {
+        if (absent != null) {
+            absent.end();
+        }
         if (!framing.last().isEmpty()) {
             add(framing.last());
         }
@@ -53,6 +68,10 @@ final class EventLog {
 
     /** It breaks here; told without a number, since it may be gone on with elsewhere behind the last one that has one. */
     void fail(ObjectNode event) {
+        if (absent != null) {
+            absent.event(event);
+            absent.end();
+        }
         over = true;
         hearers.keySet().forEach(hearer -> hearer.end(framing.event(event) + framing.last()));
         hearers.clear();

@@ -11,6 +11,7 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
@@ -22,10 +23,11 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.routing.AbsentRequester;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.api.routing.Requester;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -66,35 +68,49 @@ public final class Generator {
                         "permission_error",
                         "a receipt has the model's system prompt, which a private swarm keeps from its members. Ask without one, or on the owner's machine");
             }
-            ModelPreset preset = models.pictures().presetOf(model);
-            return check(request, body)
-                    .compose(warnings -> bodies.onWorker(
-                                    request, () -> translator.apply(ModelJson.withDefaults(preset, body), warnings))
-                            .compose(wanted -> generate(request, model, wanted, warnings, receipt)));
+            return generate(models.pictures().requester(request), request, body, model, translator);
         };
     }
 
+    /** Queues, routes and runs a request that no HTTP client waits for. @param body must ask for a stream */
+    public Future<?> stream(
+            AbsentRequester requester, ObjectNode body, BiFunction<ObjectNode, Warnings, Translation> translator) {
+        return models.answer(requester, body, model -> generate(requester, null, body, model, translator));
+    }
+
+    /** @param request null for an absent requester */
     private Future<Void> generate(
-            RoutingContext request, ModelCard model, Translation wanted, Warnings warnings, boolean receipt) {
-        if (request.response().closed() || request.response().ended()) {
-            return Future.succeededFuture(); // The client has left, or the request was cancelled.
-        }
-        var run = new Run(
-                shared,
-                wanted.form().idPrefix() + UUID.randomUUID(),
-                System.currentTimeMillis() / 1000,
-                model,
-                wanted,
-                warnings,
-                request);
-        request.response().closeHandler(_ -> run.leave());
-        return run.start(models.pictures().user(request), receipt, RequestSpans.context(request));
+            Requester requester,
+            @Nullable RoutingContext request,
+            ObjectNode body,
+            ModelCard model,
+            BiFunction<ObjectNode, Warnings, Translation> translator) {
+        boolean receipt = Fields.flag(body, "receipt");
+        ModelPreset preset = models.pictures().presetOf(model);
+        return check(requester, body)
+                .compose(warnings -> bodies.onWorker(
+                                requester.user(),
+                                () -> translator.apply(ModelJson.withDefaults(preset, body), warnings))
+                        .compose(wanted -> {
+                            if (requester.isOver()) {
+                                return Future.succeededFuture();
+                            }
+                            String id = wanted.form().idPrefix() + UUID.randomUUID();
+                            long created = System.currentTimeMillis() / 1000;
+                            return new Run(shared, id, created, model, wanted, warnings, requester, request)
+                                    .start(requester.user(), receipt, requester.trace());
+                        }));
     }
 
     /** As {@link JsonBodies#checked}, and reads the files. */
     public Future<Warnings> check(RoutingContext request, ObjectNode body) {
-        return bodies.checked(request, body)
-                .compose(warnings -> documents.readAll(request, body, warnings).map(warnings));
+        return check(models.pictures().requester(request), body);
+    }
+
+    private Future<Warnings> check(Requester requester, ObjectNode body) {
+        return bodies.checked(requester.user(), requester.route(), body)
+                .compose(
+                        warnings -> documents.readAll(requester, body, warnings).map(warnings));
     }
 
     /** @param reader runs on a worker */
@@ -170,7 +186,7 @@ public final class Generator {
     private Future<?> goOn(ModelCard model, String id, Frame.JournalBegun begun, Function<JsonNode, AnswerForm> forms) {
         JsonNode form = JsonMapper.shared().readTree(begun.form());
         var wanted = new Translation(GenerationRequest.of(begun), forms.apply(form));
-        return new Run(shared, id, form.path("created").asLong(0), model, wanted, new Warnings(), null)
+        return new Run(shared, id, form.path("created").asLong(0), model, wanted, new Warnings(), null, null)
                 .start(
                         begun.user(),
                         false,

@@ -20,8 +20,10 @@ import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.routing.AbsentRequester;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OwnedAnswer;
+import shoal.verticles.api.routing.Requester;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -40,6 +42,9 @@ final class Run {
     private final Warnings warnings;
 
     /** Null for an answer that another machine began. */
+    private final @Nullable Requester requester;
+
+    /** Null unless the requester is an HTTP client. */
     private final @Nullable RoutingContext request;
 
     private final EventLog log;
@@ -71,7 +76,9 @@ final class Run {
             ModelCard model,
             Translation translation,
             Warnings warnings,
+            @Nullable Requester requester,
             @Nullable RoutingContext request) {
+        this.requester = requester;
         this.shared = shared;
         this.id = id;
         this.createdSeconds = createdSeconds;
@@ -81,13 +88,18 @@ final class Run {
         wanted = translation.request();
         form = translation.form();
         streamed = wanted.stream();
-        log = new EventLog(form.framing());
+        log = new EventLog(form.framing(), requester instanceof AbsentRequester absent ? absent : null);
         receipts = new AnswerReceipts(log::add);
         shared.metrics().begun();
     }
 
     /** Starts the generations in turn. The answer begins when all are accepted, so that a stream too gets a refusal's status code. */
     Future<Void> start(String user, boolean receipt, @Nullable TraceContext trace) {
+        if (request != null) {
+            request.response().closeHandler(_ -> leave());
+        } else if (requester != null) {
+            requester.onEnd(_ -> leave());
+        }
         String journal = journal(trace);
         clients = index -> new Local.Client(generation(index), user, journal, streamed, receipt, trace);
         startNext();
@@ -98,11 +110,11 @@ final class Run {
         int index = choices.size();
         if (index == wanted.prompts().size()) {
             begin();
-            started.complete();
+            started.tryComplete();
         } else {
             generations.add(shared.models()
                     .own(
-                            request,
+                            requester,
                             model,
                             wanted.start(index, clients.apply(index)),
                             news -> heard(index, news),
@@ -270,7 +282,7 @@ final class Run {
     }
 
     /** The client is gone, which cancels the answer unless it is resumable. */
-    void leave() {
+    private void leave() {
         if (form.journal() != null && answer != null && request != null) {
             shared.streams().left(id, request.response());
         } else if (!over) {

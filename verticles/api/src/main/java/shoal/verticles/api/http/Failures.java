@@ -18,15 +18,21 @@ public record Failures(ErrorForm form, ApiMetrics metrics) implements Handler<Ro
     }
 
     private static ApiException explain(RoutingContext request) {
-        return switch (request.failure()) {
+        if (request.failure() != null) {
+            return explain(request.failure());
+        }
+        return request.statusCode() == 413
+                ? JsonBodies.tooLarge()
+                : ApiException.of(request.statusCode(), "invalid_request", "the request is no good");
+    }
+
+    /** What a client is told of a failure. An unexpected one is logged. */
+    public static ApiException explain(Throwable failure) {
+        return switch (failure) {
             case ApiException known -> known;
             case CommandBus.LocalFailure refused -> ApiException.refused(String.valueOf(refused.getMessage()));
-            case null ->
-                request.statusCode() == 413
-                        ? JsonBodies.tooLarge()
-                        : ApiException.of(request.statusCode(), "invalid_request", "the request is no good");
             default -> {
-                LOG.warn("a request failed", request.failure());
+                LOG.warn("a request failed", failure);
                 yield ApiException.of(500, "server_error", "this machine failed; its log says why");
             }
         };

@@ -66,18 +66,28 @@ public final class JsonBodies {
     }
 
     public Future<ObjectNode> read(RoutingContext request) {
-        Buffer body = request.body().buffer();
-        return onWorker(request, () -> object(body));
+        return read(users.apply(request), request.body().buffer());
+    }
+
+    public Future<ObjectNode> read(String user, @Nullable Buffer body) {
+        return onWorker(user, () -> object(body));
     }
 
     /** Holds a body against the {@link FieldTable} of its route, which may change it. */
     public Future<Warnings> checked(RoutingContext request, ObjectNode body) {
-        String route = request.currentRoute().getPath();
-        return onWorker(request, () -> FieldTable.of(route).apply(body));
+        return checked(users.apply(request), request.currentRoute().getPath(), body);
+    }
+
+    public Future<Warnings> checked(String user, String route, ObjectNode body) {
+        return onWorker(user, () -> FieldTable.of(route).apply(body));
     }
 
     public <T> Future<T> onWorker(RoutingContext request, Callable<T> work) {
-        return turns.run(users.apply(request), () -> readers.executeBlocking(work, false));
+        return onWorker(users.apply(request), work);
+    }
+
+    public <T> Future<T> onWorker(String user, Callable<T> work) {
+        return turns.run(user, () -> readers.executeBlocking(work, false));
     }
 
     static ApiException tooLarge() {

@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -31,6 +32,7 @@ public final class Keys {
     private static final Pattern BEARER = Pattern.compile("(?i)bearer ++(.*)");
 
     private static final String PERSON = "person";
+    private static final String DEVICE = "device";
     private static final int MAX_PROVEN = 4096;
 
     private final LocalSecret localSecret;
@@ -57,14 +59,18 @@ public final class Keys {
         return request.get(PERSON);
     }
 
-    /** For a request that the machine sends in a person's name. */
-    public static void actAs(RoutingContext request, Person person) {
-        request.put(PERSON, person);
+    /** The id of the person's key that the request has shown, if any. */
+    public static OptionalLong deviceOf(RoutingContext request) {
+        return request.get(DEVICE, OptionalLong.empty());
     }
 
     /** A program of the machine's user may; so may a person with that right. */
     public static boolean mayManage(RoutingContext request) {
-        return !(personOf(request) instanceof Person person) || person.mayManage();
+        return mayManage(personOf(request));
+    }
+
+    public static boolean mayManage(@Nullable Person person) {
+        return person == null || person.mayManage();
     }
 
     /** @throws ApiException unless {@link #mayManage} */
@@ -122,6 +128,7 @@ public final class Keys {
         if (device != null) {
             people.usage().see(device);
             request.put(PERSON, all.persons().get(device.person()));
+            request.put(DEVICE, OptionalLong.of(device.id()));
             running.put(request, sent);
             request.addEndHandler(_ -> running.remove(request));
         }

@@ -9,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedSet;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.serving.Users;
@@ -26,6 +27,7 @@ final class AnswerShelf {
     private static final double RUNNING_SHARE = 0.75;
 
     private final long capacity;
+    private final Consumer<KeptAnswer> removed;
     private final Map<String, KeptAnswer> answers = new LinkedHashMap<>();
     private final Map<KeptAnswer, Counted> counted = new HashMap<>();
     private final Map<String, Share> shares = new HashMap<>();
@@ -49,17 +51,15 @@ final class AnswerShelf {
 
     private record Counted(Pile pile, long bytes, boolean runs) {}
 
-    AnswerShelf(long capacity) {
+    /** @param removed is told of each answer that leaves */
+    AnswerShelf(long capacity, Consumer<KeptAnswer> removed) {
+        this.removed = removed;
         this.capacity = capacity;
     }
 
     /** Another's answer counts as unknown. */
     @Nullable KeptAnswer find(String id, String user) {
         return answers.get(id) instanceof KeptAnswer kept && Users.mayRead(user, kept.user) ? kept : null;
-    }
-
-    @Nullable AnswerWriter writerOf(String id) {
-        return answers.get(id) instanceof KeptAnswer kept ? kept.writer : null;
     }
 
     List<KeptAnswer> all() {
@@ -73,11 +73,10 @@ final class AnswerShelf {
         }
         if (!answer.isOver()
                 && (shares.get(answer.user) instanceof Share own && own.running.answers.size() >= MAX_RUNNING
-                        || runningBytes + answer.transcript().sizeBytes() > RUNNING_SHARE * capacity)) {
+                        || runningBytes + answer.replica.sizeBytes() > RUNNING_SHARE * capacity)) {
             throw ApiException.busy("too many answers are being written. Wait for one, or stop one");
         }
         answers.put(answer.id, answer);
-        answer.onGrowth = () -> count(answer);
         count(answer);
         makeRoom();
         return answer;
@@ -86,7 +85,7 @@ final class AnswerShelf {
     void remove(KeptAnswer answer) {
         answers.remove(answer.id, answer);
         count(answer);
-        answer.yieldTo(new Transcript());
+        removed.accept(answer);
     }
 
     boolean holds(KeptAnswer answer) {
@@ -96,7 +95,7 @@ final class AnswerShelf {
     /** Drops what has expired, and what has outgrown the budget. */
     void tidy(long nowNanos) {
         all().stream()
-                .filter(each -> each.isOver() && nowNanos - each.newsNanos > KEPT.toNanos())
+                .filter(each -> each.isOver() && nowNanos - each.replica.newsNanos() > KEPT.toNanos())
                 .forEach(this::remove);
         makeRoom();
     }
@@ -113,9 +112,9 @@ final class AnswerShelf {
     }
 
     /** Brings the sums up to date with one answer, so that a new one need not walk through a day's. */
-    private void count(KeptAnswer answer) {
+    void count(KeptAnswer answer) {
         Share share = shares.computeIfAbsent(answer.user, _ -> new Share(new Pile(), new Pile(), new Pile()));
-        Pile pile = answer.isStopped() ? share.fetched : answer.isOver() ? share.finished : share.running;
+        Pile pile = answer.replica.isStopped() ? share.fetched : answer.isOver() ? share.finished : share.running;
         if (counted.remove(answer) instanceof Counted before) {
             sum(before, -1);
             if (before.pile != pile || !holds(answer)) {
@@ -123,7 +122,7 @@ final class AnswerShelf {
             }
         }
         if (holds(answer)) {
-            var now = new Counted(pile, answer.transcript().sizeBytes(), pile == share.running);
+            var now = new Counted(pile, answer.replica.sizeBytes(), pile == share.running);
             counted.put(answer, now);
             pile.answers.add(answer);
             sum(now, 1);

@@ -3,34 +3,38 @@ package shoal.verticles.api.kept;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.http.HttpClientRequest;
-import io.vertx.core.parsetools.RecordParser;
 import java.util.List;
-import java.util.UUID;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.internal.kept.ReplicaInput;
+import shoal.codec.internal.kept.Transcript;
+import shoal.codec.people.Person;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.ErrorForm;
+import shoal.verticles.api.http.Failures;
+import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.OnBehalf;
-import shoal.verticles.api.routing.ProxyServer;
+import shoal.verticles.api.openai.OpenAiRoutes;
+import shoal.verticles.api.routing.AbsentRequester;
 import shoal.verticles.bus.Local;
+import shoal.verticles.trace.Span;
+import shoal.verticles.trace.Tracer;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.util.RawValue;
 
 /**
- * Asks this machine's own server for a kept answer, and stays connected in its client's place. So the answer is checked, queued, counted
- * and routed like any other, and keeps its model loaded.
+ * Generates a kept answer in its client's place. The answer is checked, queued, counted and routed like any other, and keeps its model
+ * loaded. One event loop.
  */
-final class AnswerWriter implements OnBehalf {
-    /** For a chat, and for a text. */
-    static final List<String> PATHS = List.of("/v1/chat/completions", "/v1/completions");
-
-    /** Has the answer's id, a space, and the {@link #secret}. */
-    static final String HEADER = "Shoal-On-Behalf";
-
+final class AnswerWriter {
     /** A swarm that has just lost a machine refuses for a while. */
     private static final int MOST_RETRIES = 15;
 
@@ -41,175 +45,230 @@ final class AnswerWriter implements OnBehalf {
 
     private static final String LOOPED = "repetition";
 
-    final String secret = UUID.randomUUID().toString();
-    private final Vertx vertx;
-    private final ProxyServer server;
+    /** What all writers share. @param persons finds a user's person, if there is one */
+    record Shared(
+            Vertx vertx,
+            JsonBodies bodies,
+            OpenAiRoutes completions,
+            ApiMetrics metrics,
+            Tracer tracer,
+            Function<String, Optional<Person>> persons) {}
+
+    private final Shared shared;
     private final KeptAnswer answer;
     private final Transcript transcript;
-    private ObjectNode last = Replies.object();
-
-    /** The text that the model's last token has released. It is added with the end, since a successor would release it again. */
-    private List<ReplyEvent> rest = List.of();
-
-    private @Nullable HttpClientRequest request;
-    private @Nullable List<LoopDetector> detectors;
-    private boolean hearsNews;
-    private boolean isCancelled;
+    private final boolean isTakeover;
+    private final Future<?> copied;
+    private final Consumer<ReplicaInput> replica;
+    private @Nullable Generation generation;
+    private long retryTimer = -1;
     private int retries;
 
-    AnswerWriter(Vertx vertx, ProxyServer server, KeptAnswer answer) {
-        this.vertx = vertx;
-        this.server = server;
+    /** @param copied as {@link AbsentRequester#copied} */
+    AnswerWriter(
+            Shared shared, KeptAnswer answer, boolean isTakeover, Future<?> copied, Consumer<ReplicaInput> replica) {
+        this.shared = shared;
         this.answer = answer;
-        transcript = answer.transcript();
+        this.isTakeover = isTakeover;
+        this.copied = copied;
+        this.replica = replica;
+        transcript = answer.replica.transcript();
     }
 
     void start() {
-        if (isCancelled) {
-            return;
+        if (transcript.canGoOn()) {
+            Span span = shared.tracer.begin(
+                    "POST " + transcript.question().path(), Tracer.Kind.SERVER, null, System.nanoTime());
+            generation = new Generation(span);
+            generation.start();
+        } else {
+            finish(ErrorForm.OPENAI.write(lost()));
         }
-        if (!transcript.canGoOn()) {
-            answer.fail(lost());
-            return;
+    }
+
+    void cancel() {
+        shared.vertx.cancelTimer(retryTimer);
+        if (generation != null) {
+            generation.close(null);
         }
-        last = Replies.object();
-        server.post(transcript.path())
-                .compose(open -> {
-                    request = open.exceptionHandler(_ -> {});
-                    return isCancelled
-                            ? open.reset()
-                            : open.putHeader(HEADER, answer.id + " " + secret)
-                                    .send(Buffer.buffer(transcript.question()))
-                                    .compose(response -> {
-                                        RecordParser lines =
-                                                RecordParser.newDelimited("\n", line -> read(line.toString()));
-                                        return response.handler(lines)
-                                                .end()
-                                                .andThen(_ -> lines.handle(Buffer.buffer("\n")));
-                                    });
-                })
-                .onComplete(_ -> ended());
     }
 
     private static ApiException lost() {
         return ApiException.of(502, "server_error", "the machine that wrote this answer has stopped");
     }
 
-    void cancel() {
-        isCancelled = true;
-        if (request != null) {
-            request.reset();
+    private void finish(ObjectNode event) {
+        if (!transcript.warnings().isEmpty()) {
+            event.putRawValue("warnings", new RawValue(transcript.warnings()));
         }
+        // A cancelled answer counts as whole, so that it wins over a copy that another machine has gone on with.
+        boolean isWhole = !event.has("error") || codeOf(event).equals(ApiException.CANCELLED);
+        replica.accept(new ReplicaInput.Ended(new Transcript.End(event.toString(), isWhole)));
     }
 
-    @Override
-    public String user() {
-        return answer.user;
+    private static String codeOf(JsonNode event) {
+        return event.at("/error/code").asString("");
     }
 
-    @Override
-    public boolean isTakenOver() {
-        return answer.term > 0;
-    }
-
-    @Override
-    public Local.@Nullable Resumed resumed() {
-        return transcript.resumed();
-    }
-
-    @Override
-    public void hear(Local news) {
-        hearsNews = true;
-        if (news instanceof Local.GenerationNews.Ended end) {
-            rest = end.events();
-        } else if (!isCancelled) {
-            transcript.hear(news);
-            grew();
+    private static Transcript.Growth growth(Progress tokens, List<ReplyEvent> events) {
+        var thought = new StringBuilder();
+        var content = new StringBuilder();
+        for (ReplyEvent event : events) {
+            if (event instanceof ReplyEvent.Text(String text)) {
+                content.append(text);
+            } else if (event instanceof ReplyEvent.Thought(String text)) {
+                thought.append(text);
+            }
         }
+        return new Transcript.Growth(List.of(), tokens, thought.toString(), content.toString(), "");
     }
 
-    private void grew() {
-        answer.grew();
-        if (!isCancelled && detectors().stream().anyMatch(LoopDetector::loops)) {
-            finishFor(LOOPED);
-            answer.end(last);
-        }
-    }
+    /** One attempt at the rest of the answer. */
+    private final class Generation extends AbsentRequester {
+        private final Span span;
+        private final ObjectNode last = Replies.object();
+        private List<LoopDetector> detectors = List.of();
 
-    /** Reads the question when first asked, by which time the server has accepted it. */
-    private List<LoopDetector> detectors() {
-        if (detectors == null) {
-            int most = JsonMapper.shared()
-                    .reader()
-                    .at(MOST_REPEATS)
-                    .readTree(transcript.question())
-                    .asInt(0);
-            detectors = most > 0
-                    ? List.of(new LoopDetector(transcript.thought, most), new LoopDetector(transcript.content, most))
-                    : List.of();
-        }
-        return detectors;
-    }
+        /** The text that the model's last token has released. It is added with the end, since a successor would release it again. */
+        private List<ReplyEvent> rest = List.of();
 
-    private void finishFor(String reason) {
-        last.putArray("choices").addObject().put("finish_reason", reason);
-    }
+        /** False if the whole request was handed on, so that only its text comes back. */
+        private boolean hearsTokens;
 
-    @Override
-    public Future<?> copied() {
-        return answer.copied.future();
-    }
+        Generation(Span span) {
+            super(
+                    answer.user,
+                    shared.persons.apply(answer.user).orElse(null),
+                    transcript.question().path(),
+                    span.context());
+            this.span = span;
+        }
 
-    private void read(String line) {
-        if (isCancelled) {
-            return;
+        void start() {
+            onEnd(_ -> span.end());
+            shared.bodies
+                    .read(user(), Buffer.buffer(Frame.copy(transcript.question().body())))
+                    .compose(body -> {
+                        int most = body.at(MOST_REPEATS).asInt(0);
+                        if (most > 0) {
+                            detectors = List.of(
+                                    new LoopDetector(transcript.thought(), most),
+                                    new LoopDetector(transcript.content(), most));
+                        }
+                        return shared.completions.complete(this, body);
+                    })
+                    .onFailure(this::fail);
         }
-        if (line.startsWith(": ") && !line.equals(": keep-alive")) {
-            answer.awaits(line.substring(2));
-        } else if (line.startsWith("data: {") || line.startsWith("{")) {
-            read(JsonMapper.shared().readTree(line.substring(line.indexOf('{'))));
-        }
-    }
 
-    private void read(JsonNode event) {
-        JsonNode choice = event.at("/choices/0");
-        if (event.has("warnings") && transcript.warnings.isEmpty()) {
-            transcript.warnings = event.get("warnings").toString();
+        @Override
+        public boolean isTakenOver() {
+            return isTakeover;
         }
-        Stream.of("error", "shoal", "usage")
-                .filter(event::hasNonNull)
-                .forEach(field -> last.set(field, event.get(field)));
-        if (choice.hasNonNull("finish_reason")) {
-            String finish = choice.get("finish_reason").asString();
-            boolean looped = finish.equals("length") && detectors().stream().anyMatch(LoopDetector::wasCutOffInLoop);
-            finishFor(looped ? LOOPED : finish);
+
+        @Override
+        public Local.@Nullable Resumed resumed() {
+            return transcript.mark().tokens() == 0
+                    ? null
+                    : new Local.Resumed(transcript.prompt(), transcript.progress());
         }
-        if (!hearsNews && !choice.isMissingNode()) { // The whole request was handed on, so its answer begins anew.
-            if (resumed() != null) {
-                answer.fail(lost());
+
+        @Override
+        public Future<?> copied() {
+            return copied;
+        }
+
+        @Override
+        public void hear(Local news) {
+            hearsTokens = true;
+            switch (news) {
+                case Local.GenerationAccepted accepted ->
+                    write(new Transcript.Growth(accepted.prompt().ids(), Progress.NONE, "", "", ""));
+                case Local.GenerationNews.Piece piece ->
+                    write(growth(new Progress(List.of(piece.token()), piece.provenance(), 0), piece.events()));
+                case Local.GenerationNews.Ended end -> rest = end.events();
+                default -> {}
+            }
+        }
+
+        private void write(Transcript.Growth growth) {
+            if (!isOver()) {
+                replica.accept(new ReplicaInput.Wrote(growth));
+                if (detectors.stream().anyMatch(LoopDetector::loops)) {
+                    setReason(LOOPED);
+                    finish(last);
+                }
+            }
+        }
+
+        private void setReason(String reason) {
+            last.putArray("choices").addObject().put("finish_reason", reason);
+        }
+
+        @Override
+        public void comment(String text) {
+            if (!isOver() && !text.equals("keep-alive")) {
+                answer.awaits(text);
+            }
+        }
+
+        @Override
+        public void event(JsonNode event) {
+            JsonNode choice = event.at("/choices/0");
+            if (event.has("warnings") && transcript.warnings().isEmpty()) {
+                write(new Transcript.Growth(
+                        List.of(), Progress.NONE, "", "", event.get("warnings").toString()));
+            }
+            Stream.of("error", "shoal", "usage")
+                    .filter(event::hasNonNull)
+                    .forEach(field -> last.set(field, event.get(field)));
+            if (choice.hasNonNull("finish_reason")) {
+                String reason = choice.get("finish_reason").asString();
+                boolean looped = reason.equals("length") && detectors.stream().anyMatch(LoopDetector::wasCutOffInLoop);
+                setReason(looped ? LOOPED : reason);
+            }
+            if (hearsTokens || choice.isMissingNode() || isOver()) {
                 return;
             }
-            transcript.thought.append(choice.at("/delta/reasoning_content").asString(""));
-            transcript.content.append(
-                    choice.at("/delta/content").asString(choice.path("text").asString("")));
-            grew();
+            if (resumed() != null) {
+                finish(ErrorForm.OPENAI.write(lost())); // The other machine has begun the answer anew.
+            } else {
+                write(Transcript.Growth.ofText(
+                        choice.at("/delta/reasoning_content").asString(""),
+                        choice.at("/delta/content").asString(choice.path("text").asString(""))));
+            }
         }
-    }
 
-    private void ended() {
-        request = null;
-        if (isCancelled) {
-            return;
+        @Override
+        public void fail(Throwable failure) {
+            ApiException why = Failures.explain(failure);
+            shared.metrics.answered(why.status());
+            if (why.status() >= 500) {
+                span.fail(String.valueOf(why.status()));
+            }
+            event(ErrorForm.OPENAI.write(why));
+            end(why);
         }
-        if (last.has("choices")) {
-            rest.forEach(transcript::add);
-            answer.end(last);
-        } else if (answer.term > 0
-                && last.at("/error/code").asString("").matches("|server_error|service_unavailable")
-                && ++retries <= MOST_RETRIES) {
-            vertx.setTimer(RETRY_MILLIS, _ -> start());
-        } else {
-            answer.end(last.has("error") ? last : ErrorForm.OPENAI.write(lost()));
+
+        @Override
+        public void end() {
+            end(null);
+        }
+
+        private void end(@Nullable ApiException refusal) {
+            if (isOver()) {
+                return;
+            }
+            close(refusal);
+            if (last.has("choices")) {
+                replica.accept(new ReplicaInput.Wrote(growth(Progress.NONE, rest)));
+                finish(last);
+            } else if (isTakeover
+                    && List.of("", "server_error", "service_unavailable").contains(codeOf(last))
+                    && ++retries <= MOST_RETRIES) {
+                retryTimer = shared.vertx.setTimer(RETRY_MILLIS, _ -> AnswerWriter.this.start());
+            } else {
+                finish(last.has("error") ? last : ErrorForm.OPENAI.write(lost()));
+            }
         }
     }
 }

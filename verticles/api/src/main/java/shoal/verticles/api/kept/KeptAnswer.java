@@ -1,70 +1,36 @@
 package shoal.verticles.api.kept;
 
-import io.vertx.core.Promise;
 import io.vertx.core.http.HttpServerResponse;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.kept.AnswerReplica;
+import shoal.codec.internal.kept.Transcript;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Replies;
 import tools.jackson.databind.node.ObjectNode;
-import tools.jackson.databind.util.RawValue;
 
 /** One answer at this machine, which writes it or holds a copy, and the clients that listen to it. */
 final class KeptAnswer {
+    private static final String STOPPED = ErrorForm.OPENAI
+            .write(ApiException.of(410, "stopped", "this answer was stopped, or has been fetched"))
+            .toString();
+
     final String id;
     final String user;
-
-    /** It rises when another machine takes over, and the higher one wins. */
-    int term;
-
-    /** Null for a copy, and once the answer has ended. */
-    @Nullable AnswerWriter writer;
-
-    /** Tells the shelf that its size or its state has changed. */
-    Runnable onGrowth = () -> {};
-
-    /** When it last grew, or its writer last spoke. */
-    long newsNanos = System.nanoTime();
-
-    /** When another machine first said that it has the whole answer. */
-    @Nullable Long overtakenNanos;
-
-    /** As {@link AnswerWriter#copied}. */
-    final Promise<Void> copied = Promise.promise();
-
-    private Transcript transcript;
-    private boolean isStopped;
+    final AnswerReplica replica;
     private String awaited = "";
     private final Map<HttpServerResponse, Transcript.Mark> listeners = new HashMap<>();
 
-    KeptAnswer(String id, String user, Transcript transcript) {
+    KeptAnswer(String id, String user, AnswerReplica replica) {
         this.id = id;
         this.user = user;
-        this.transcript = transcript;
-    }
-
-    Transcript transcript() {
-        return transcript;
+        this.replica = replica;
     }
 
     boolean isOver() {
-        return transcript.isOver();
-    }
-
-    /** A holder that was only cut off has taken over too. So a higher term does not end a writer that has come further. */
-    boolean outbids(int otherTerm, int otherReach) {
-        boolean isAhead = writer != null && transcript.reach() > otherReach;
-        if (isAhead && otherTerm >= term) {
-            term = otherTerm + 1;
-        }
-        return isAhead;
-    }
-
-    boolean isStopped() {
-        return isStopped;
+        return replica.transcript().isOver();
     }
 
     /** The stream begins with all the text so far, as one chunk. */
@@ -84,25 +50,28 @@ final class KeptAnswer {
 
     /** @param what empty only keeps the connections alive */
     void awaits(String what) {
-        awaited = what;
+        awaited = what.replaceAll("\\R", " ");
         listeners.keySet().stream()
                 .filter(each -> !each.writeQueueFull())
                 .toList()
-                .forEach(each -> each.write(": " + (what.isEmpty() ? "keep-alive" : what) + "\n\n"));
+                .forEach(each -> each.write(": " + (what.isEmpty() ? "keep-alive" : awaited) + "\n\n"));
     }
 
     void keepAlive() {
         awaits(awaited);
     }
 
-    void grew() {
-        onGrowth.run();
-        newsNanos = System.nanoTime();
+    void changed() {
         awaited = "";
         tell();
     }
 
     private void tell() {
+        if (replica.isStopped()) {
+            end(STOPPED);
+            return;
+        }
+        Transcript transcript = replica.transcript();
         Transcript.Mark now = transcript.mark();
         for (HttpServerResponse response : List.copyOf(listeners.keySet())) {
             if (listeners.get(response) instanceof Transcript.Mark had
@@ -113,57 +82,33 @@ final class KeptAnswer {
                 chunk.putArray("choices")
                         .addObject()
                         .putObject("delta")
-                        .put("reasoning_content", transcript.thought.substring(had.thought()))
-                        .put("content", transcript.content.substring(had.content()));
+                        .put(
+                                "reasoning_content",
+                                transcript
+                                        .thought()
+                                        .subSequence(had.thought(), now.thought())
+                                        .toString())
+                        .put(
+                                "content",
+                                transcript
+                                        .content()
+                                        .subSequence(had.content(), now.content())
+                                        .toString());
                 response.write("data: " + chunk + "\n\n");
             }
         }
-        if (isOver()) {
-            hangUp("data: " + transcript.last() + "\n\ndata: [DONE]\n\n");
+        if (transcript.end() instanceof Transcript.End last) {
+            end(last.event());
         }
     }
 
-    private void hangUp(String lastWords) {
+    private void end(String event) {
+        hangUp("data: " + event + "\n\ndata: [DONE]\n\n");
+    }
+
+    void hangUp(String lastWords) {
         List<HttpServerResponse> all = List.copyOf(listeners.keySet());
         listeners.clear();
         all.forEach(each -> each.end(lastWords));
-    }
-
-    /** Ends the work on it here. Its listeners ask again, and get what another machine has written. */
-    void yieldTo(Transcript other) {
-        dismissWriter();
-        hangUp("");
-        transcript = other;
-    }
-
-    private void dismissWriter() {
-        if (writer != null) {
-            writer.cancel();
-            writer = null;
-        }
-    }
-
-    void end(ObjectNode event) {
-        dismissWriter();
-        if (!transcript.warnings.isEmpty()) {
-            event.putRawValue("warnings", new RawValue(transcript.warnings));
-        }
-        // A cancelled answer counts as whole, so that it wins over a copy that another machine has gone on with.
-        transcript.end(
-                event.toString(),
-                !event.has("error") || event.at("/error/code").asString("").equals(ApiException.CANCELLED));
-        grew();
-    }
-
-    void fail(ApiException why) {
-        end(ErrorForm.OPENAI.write(why));
-    }
-
-    /** Forgets the text. The id stays, so that no late request or copy begins the answer again. */
-    void stop() {
-        isStopped = true;
-        transcript = new Transcript();
-        listeners.replaceAll((_, _) -> Transcript.Mark.START);
-        fail(ApiException.of(410, "stopped", "this answer was stopped, or has been fetched"));
     }
 }

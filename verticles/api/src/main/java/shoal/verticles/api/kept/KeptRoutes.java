@@ -5,28 +5,35 @@ import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
+import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.ByteCursor;
 import shoal.codec.base.MalformedException;
-import shoal.codec.people.Person;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.kept.AnswerOrigin;
+import shoal.codec.internal.kept.AnswerReplica;
+import shoal.codec.internal.kept.CopyMessage;
+import shoal.codec.internal.kept.CopyReply;
+import shoal.codec.internal.kept.ReplicaInput;
+import shoal.codec.internal.kept.Transcript;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Keys;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.ProxyServer;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.trace.Tracer;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -41,40 +48,44 @@ public final class KeptRoutes {
     private static final List<String> NOT_KEPT =
             List.of("tools", "functions", "n", "echo", "logprobs", "top_logprobs", "receipt");
 
+    /** An answer that is being written is worth more than a longer one that is not. */
+    private static final long LIVE = 1L << Integer.SIZE;
+
     private final Vertx vertx;
-    private final ProxyServer server;
     private final ModelRouter models;
     private final JsonBodies bodies;
-    private final @Nullable PeopleBook people;
-    private final AnswerShelf shelf = new AnswerShelf(AnswerShelf.CAPACITY);
+    private final Askers askers;
+    private final Standbys standbys;
     private final AnswerCopies copies;
+    private final AnswerShelf shelf;
 
-    /** @param people null in a role's process */
     public KeptRoutes(
             Peers peers,
             String cluster,
-            ProxyServer server,
-            ModelRouter models,
+            OpenAiRoutes completions,
             JsonBodies bodies,
-            @Nullable PeopleBook people) {
+            ApiMetrics metrics,
+            Tracer tracer,
+            Askers askers) {
         vertx = peers.vertx();
-        this.server = server;
-        this.models = models;
+        models = completions.models();
         this.bodies = bodies;
-        this.people = people;
-        copies = new AnswerCopies(peers, cluster, shelf, this::write);
+        this.askers = askers;
+        standbys = new Standbys(peers, cluster);
+        copies = new AnswerCopies(
+                vertx, standbys, new AnswerWriter.Shared(vertx, bodies, completions, metrics, tracer, askers::person));
+        shelf = copies.shelf();
     }
 
     /** Call it before the routes of OpenAI's API are mounted. */
     public void mount(Router router, Duration keepAlive) {
-        copies.followHolders();
-        router.post().handler(this::recogniseWriter);
+        standbys.onConnect(copies::resendTo);
         router.post(PATH + ":id").handler(this::begin);
         router.get(PATH + ":id").handler(this::follow);
         router.post(PATH + ":id/stop").handler(this::stop);
         router.post(PATH + ":id/copy").handler(this::copy);
         vertx.setPeriodic(keepAlive.toMillis(), _ -> {
-            shelf.tidy(System.nanoTime());
+            shelf.tidy(MachineDriver.nowNanos());
             shelf.all().forEach(KeptAnswer::keepAlive);
         });
     }
@@ -87,31 +98,23 @@ public final class KeptRoutes {
     /** Call it after each change of the people. */
     public void endRemoved() {
         shelf.all().stream()
-                .filter(each -> Users.isPerson(each.user) && person(each.user) == null)
-                .forEach(KeptAnswer::stop);
+                .filter(each -> askers.isGone(each.user) || isLockedOut(each))
+                .forEach(each -> copies.feed(each, new ReplicaInput.Stop()));
     }
 
-    private @Nullable Person person(String user) {
-        OptionalLong id = Person.idOf(user);
-        return people == null || id.isEmpty() ? null : people.all().persons().get(id.getAsLong());
+    /** A finished answer costs nothing more, and stays for its person's other devices. */
+    private boolean isLockedOut(KeptAnswer answer) {
+        return !answer.isOver() && askers.isLockedOut(answer.replica.origin());
     }
 
-    private void recogniseWriter(RoutingContext request) {
-        if (request.request().getHeader(AnswerWriter.HEADER) instanceof String header) {
-            String[] words = header.split(" ", 2);
-            if (words.length < 2
-                    || !(shelf.writerOf(words[0]) instanceof AnswerWriter writer)
-                    || !MessageDigest.isEqual(
-                            writer.secret.getBytes(StandardCharsets.UTF_8),
-                            words[1].getBytes(StandardCharsets.UTF_8))) {
-                throw unknown();
-            }
-            writer.mark(request);
-            if (person(writer.user()) instanceof Person person) {
-                Keys.actAs(request, person);
-            }
+    private KeptAnswer add(
+            String id, String user, Transcript.Question question, AnswerOrigin origin, ReplicaInput first) {
+        var answer = new KeptAnswer(id, user, new AnswerReplica(models.proxy().own(), question, origin));
+        copies.add(answer, first);
+        if (isLockedOut(answer)) {
+            copies.feed(answer, new ReplicaInput.Stop());
         }
-        request.next();
+        return answer;
     }
 
     private static ApiException unknown() {
@@ -129,21 +132,19 @@ public final class KeptRoutes {
         String id = id(request);
         String user = models.pictures().user(request);
         bodies.read(request)
-                .compose(body -> bodies.onWorker(request, () -> transcript(body)))
-                .map(transcript -> {
+                .compose(body -> bodies.onWorker(request, () -> question(body)))
+                .map(question -> {
                     if (shelf.find(id, user) instanceof KeptAnswer known) {
                         return known;
                     }
                     models.requireOpen(request);
-                    KeptAnswer answer = shelf.add(new KeptAnswer(id, user, transcript));
-                    write(answer);
-                    return answer;
+                    return add(id, user, question, askers.originNow(Keys.deviceOf(request)), new ReplicaInput.Begin());
                 })
                 .onFailure(request::fail)
                 .onSuccess(answer -> answer.listen(request.response()));
     }
 
-    private static Transcript transcript(ObjectNode body) {
+    private static Transcript.Question question(ObjectNode body) {
         for (String field : NOT_KEPT) {
             if (body.hasNonNull(field)) {
                 throw ApiException.wrong(field, "a kept answer is only text; leave " + field + " out");
@@ -153,16 +154,9 @@ public final class KeptRoutes {
             Fields.text(body, "", "prompt");
         }
         body.put("stream", true).putObject("stream_options").put("include_usage", true);
-        return new Transcript(
-                AnswerWriter.PATHS.get(body.has("messages") ? 0 : 1),
-                JsonMapper.shared().writeValueAsBytes(body));
-    }
-
-    private void write(KeptAnswer answer) {
-        var writer = new AnswerWriter(vertx, server, answer);
-        answer.writer = writer;
-        writer.start();
-        copies.spread(answer);
+        return new Transcript.Question(
+                body.has("messages") ? Transcript.CHAT : Transcript.COMPLETION,
+                ByteBuffer.wrap(JsonMapper.shared().writeValueAsBytes(body)));
     }
 
     private void follow(RoutingContext request) {
@@ -170,54 +164,94 @@ public final class KeptRoutes {
         String user = models.pictures().user(request);
         if (!ID.matcher(id).matches()) {
             request.next();
-        } else if (shelf.find(id, user) instanceof KeptAnswer answer) {
-            answer.listen(request.response());
-        } else if (models.pictures().isForwarded(request)) {
-            request.fail(unknown());
-        } else {
-            copies.askAll(id, "copy", user)
-                    .compose(found -> found.isEmpty()
-                            ? Future.failedFuture(unknown())
-                            : models.proxy()
-                                    .handOn(
-                                            request,
-                                            Collections.max(
-                                                            found,
-                                                            Comparator.comparingInt(each -> each.json()
-                                                                    .path("reach")
-                                                                    .asInt(0)))
-                                                    .machine()))
-                    .onFailure(request::fail);
+            return;
         }
+        boolean looksHere = models.pictures().isForwarded(request)
+                || shelf.find(id, user) instanceof KeptAnswer own && !own.replica.isStale();
+        (looksHere ? Future.succeededFuture(Map.<NodeId, CopyReply>of()) : standbys.askAll(id + "/copy", user))
+                .compose(others -> serve(request, shelf.find(id, user), others))
+                .onFailure(request::fail);
     }
 
+    private Future<?> serve(RoutingContext request, @Nullable KeptAnswer own, Map<NodeId, CopyReply> others) {
+        Optional<NodeId> best = others.entrySet().stream()
+                .filter(each -> own == null ? worth(each.getValue()) >= 0 : worth(each.getValue()) >= LIVE)
+                .max(Comparator.comparingLong(each -> worth(each.getValue())))
+                .map(Map.Entry::getKey);
+        if (best.isPresent()) {
+            return models.proxy().handOn(request, best.get());
+        }
+        if (own != null) {
+            own.listen(request.response());
+            return Future.succeededFuture();
+        }
+        List<String> keepers = others.keySet().stream()
+                .filter(each -> others.get(each) instanceof CopyReply.Withheld)
+                .map(askers::nameOf)
+                .sorted()
+                .toList();
+        throw keepers.isEmpty()
+                ? unknown()
+                : ApiException.of(
+                        403,
+                        "kept_elsewhere",
+                        "this machine may not see answers that were asked at another. Fetch this one at "
+                                + String.join(" or ", keepers));
+    }
+
+    /** Orders machines by what a client would get there. It is negative for nothing. */
+    private static long worth(CopyReply reply) {
+        return switch (reply) {
+            case CopyReply.Stopped() -> Long.MAX_VALUE;
+            case CopyReply.Whole _ -> Long.MAX_VALUE - 1;
+            case CopyReply.Unfinished other -> (other.writes() || other.follows() ? LIVE : 0) + other.reach() + 1;
+            case CopyReply.Taken _, CopyReply.Unknown _, CopyReply.Withheld _ -> -1;
+        };
+    }
+
+    /** A member that may not read a person's answer may still stop it for that person, who has told it the id. */
     private void stop(RoutingContext request) {
         String id = id(request);
         String user = models.pictures().user(request);
-        if (shelf.find(id, user) instanceof KeptAnswer known) {
-            known.stop();
+        if (shelf.find(id, Users.who(user)) instanceof KeptAnswer known) {
+            copies.feed(known, new ReplicaInput.Stop());
         } else {
-            var early = new KeptAnswer(id, user, new Transcript());
-            early.stop();
-            shelf.add(early);
+            add(id, user, Transcript.Question.NONE, AnswerOrigin.ANY, new ReplicaInput.Stop());
         }
         if (!models.pictures().isForwarded(request)) {
-            var _ = copies.askAll(id, "stop", user);
+            var _ = standbys.askAll(id + "/stop", user);
         }
         Replies.write(request, 200, Replies.object());
     }
 
     private void copy(RoutingContext request) {
-        if (!models.pictures().isForwarded(request) || !(request.body().buffer() instanceof Buffer message)) {
+        if (!(models.pictures().forwarder(request) instanceof NodeId from)
+                || !(request.body().buffer() instanceof Buffer message)) {
             throw ApiException.of(403, "permission_error", "only the swarm's machines send copies of answers");
         }
         try {
-            Replies.write(
-                    request,
-                    200,
-                    copies.receive(id(request), models.pictures().user(request), new ByteCursor(message.getBytes())));
+            var received = new ReplicaInput.Received(from, CopyMessage.read(message.getBytes()));
+            CopyReply reply = receive(id(request), models.pictures().user(request), received);
+            Replies.write(request, 200, CopyReplies.write(reply));
         } catch (MalformedException wrong) {
             throw ApiException.refused("that is no copy of an answer: " + wrong.getMessage());
         }
+    }
+
+    private CopyReply receive(String id, String user, ReplicaInput.Received received) {
+        if (shelf.find(id, user) instanceof KeptAnswer known) {
+            return copies.receive(known, received);
+        }
+        if (shelf.find(id, Users.who(user)) != null) {
+            return new CopyReply.Withheld();
+        }
+        if (!(received.message() instanceof CopyMessage.Push push)
+                || !push.delta().isSnapshot()) {
+            return new CopyReply.Unknown();
+        }
+        AnswerOrigin origin =
+                push.origin() instanceof AnswerOrigin sent ? sent : askers.originNow(OptionalLong.empty());
+        add(id, user, Transcript.Question.NONE, origin, received);
+        return new CopyReply.Taken();
     }
 }

@@ -74,7 +74,7 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
                             ? models.pictures()
                                     .find(request, body.path("model").asString(""), _ -> false)
                                     .compose(model -> models.demand()
-                                            .unload(request.vertx(), model)
+                                            .unload(model)
                                             .compose(_ -> done(request, model, chat, "unload")))
                             : models.answer(
                                     request,

@@ -6,8 +6,10 @@ import io.vertx.ext.web.RoutingContext;
 import java.util.function.Function;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.AbsentRequester;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The routes of OpenAI's API. */
 public record OpenAiRoutes(ModelRouter models, Generator generator) {
@@ -31,6 +33,14 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
         router.getWithRegex("/v1/models/(?<id>.+)")
                 .handler(this::showModel); // Not every client encodes the slashes of a name.
         router.get("/v1/shoal/streams/:id").handler(request -> generator.resume(request, CompletionRequest::inherited));
+    }
+
+    /** Streams a chat's or a text's completion to this machine itself. */
+    public Future<?> complete(AbsentRequester requester, ObjectNode body) {
+        return generator.stream(
+                requester,
+                body,
+                body.has("messages") ? CompletionRequest::chat : (read, _) -> CompletionRequest.completion(read));
     }
 
     private void showModel(RoutingContext request) {

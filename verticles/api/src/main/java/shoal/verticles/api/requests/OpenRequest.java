@@ -1,7 +1,6 @@
 package shoal.verticles.api.requests;
 
 import io.vertx.core.Future;
-import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -54,21 +53,14 @@ public final class OpenRequest {
         this.unlist = unlist;
     }
 
-    /** Null for a request that asks for neither text nor vectors. */
-    public static @Nullable OpenRequest of(RoutingContext request) {
-        return request.get(OpenRequest.class.getName());
+    /** Keeps it open until {@link #answered}. @param fail is called if it is cancelled while it has no job */
+    public void answers(Consumer<ApiException> fail) {
+        response = fail;
     }
 
-    /** Keeps it open until the response is over. @param fail is called if it is cancelled while it has no job */
-    public void answers(RoutingContext request, Consumer<ApiException> fail) {
-        request.put(OpenRequest.class.getName(), this);
-        if (!request.response().closed()) {
-            response = fail;
-            request.addEndHandler(_ -> {
-                response = null;
-                unlistIfOver();
-            });
-        }
+    /** The response is over. */
+    public void answered() {
+        response = null;
         unlistIfOver();
     }
 

@@ -2,11 +2,11 @@ package shoal.verticles.api.requests;
 
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
@@ -76,10 +76,10 @@ public final class OpenRequests {
         return intake.phase() == Intake.Phase.OPEN;
     }
 
-    /** @throws ApiException while the machine is about to end */
-    public void requireOpen(RoutingContext request) {
+    /** @param headers of the response @throws ApiException while the machine is about to end */
+    public void requireOpen(BiConsumer<String, String> headers) {
         if (!isOpen()) {
-            request.response().putHeader("Retry-After", RETRY_SECONDS);
+            headers.accept("Retry-After", RETRY_SECONDS);
             throw ApiException.notReady(ENDING);
         }
     }

@@ -2,27 +2,39 @@ package shoal.verticles.api.routing;
 
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.http.HttpServerResponse;
-import io.vertx.ext.web.RoutingContext;
 import java.nio.ByteBuffer;
 import java.util.function.IntPredicate;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Replies;
 import shoal.verticles.peer.FrameStream;
 
 /** One request that another coordinator answers. */
 final class HandedOn {
-    private final HttpServerResponse response;
+    /** Where the other machine's response goes. */
+    interface Sink {
+        void onLeave(Runnable action);
+
+        void head(int status, String type);
+
+        void write(Buffer bytes);
+
+        void end();
+
+        /** The response breaks off. */
+        void reset();
+    }
+
+    private final Requester request;
+    private final Sink response;
     private final FrameStream stream;
     private final IntPredicate wanted;
     private final Promise<Boolean> taken;
     private boolean over;
-    private String ending = "";
 
-    HandedOn(HttpServerResponse response, FrameStream stream, IntPredicate wanted, Promise<Boolean> taken) {
-        this.response = response;
+    HandedOn(Requester request, FrameStream stream, IntPredicate wanted, Promise<Boolean> taken) {
+        this.request = request;
+        response = request.sink(stream);
         this.stream = stream;
         this.wanted = wanted;
         this.taken = taken;
@@ -41,7 +53,7 @@ final class HandedOn {
     }
 
     /** Ends a request that waits in vain, or is cancelled. Its answer may have begun, but only with comments or whole events. */
-    void refuse(RoutingContext request, ApiException why) {
+    void refuse(ApiException why) {
         if (!over) {
             close();
             taken.tryComplete(true);
@@ -50,11 +62,11 @@ final class HandedOn {
     }
 
     void begin(Frame.DoorAsk ask) {
-        response.closeHandler(_ -> close());
+        response.onLeave(this::close);
         stream.onEnd(() -> {
             if (!over && taken.future().isComplete()) {
                 over = true;
-                response.end(ending);
+                response.end();
             }
             stream.end();
         });
@@ -68,7 +80,7 @@ final class HandedOn {
         });
         stream.onFrame(this::heard);
         stream.send(ask);
-        if (response.closed()) {
+        if (request.isOver()) {
             close();
         }
     }
@@ -81,25 +93,12 @@ final class HandedOn {
                     close();
                     return;
                 }
-                if (!response.headWritten()) {
-                    Replies.setStatus(response, status).setChunked(true);
-                    if (!type.isEmpty()) {
-                        response.putHeader("Content-Type", type);
-                    }
-                } else if (status != 200
-                        && "text/event-stream".equals(response.headers().get("Content-Type"))) {
-                    response.write("event: error\ndata: "); // The stream began while the request waited for its model.
-                    ending = "\n\n";
-                }
+                response.head(status, type);
                 taken.tryComplete(true);
             }
             case Frame.DoorBytes(ByteBuffer bytes) -> {
                 if (!over) {
                     response.write(Buffer.buffer(Frame.copy(bytes)));
-                    if (response.writeQueueFull()) {
-                        stream.pause();
-                        response.drainHandler(_ -> stream.resume());
-                    }
                 }
             }
             case Frame.Refused(ErrorCode code, String why) -> {

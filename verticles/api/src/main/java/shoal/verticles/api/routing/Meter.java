@@ -1,6 +1,5 @@
 package shoal.verticles.api.routing;
 
-import io.vertx.ext.web.RoutingContext;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -12,7 +11,6 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Keys;
 import shoal.verticles.bus.Local;
 import shoal.verticles.membership.PeopleBook;
 
@@ -35,16 +33,16 @@ public final class Meter {
     }
 
     /** A machine that takes an answer over cannot know whether the first one is dead, or only cut off and still counting. */
-    static boolean isFree(@Nullable RoutingContext request) {
-        return request != null && OnBehalf.of(request) instanceof OnBehalf absent && absent.isTakenOver();
+    static boolean isFree(@Nullable Requester request) {
+        return request != null && request.isTakenOver();
     }
 
     /** @throws ApiException if the request is of such a person */
-    void requireTokens(RoutingContext request) {
+    void requireTokens(Requester request) {
         if (!isFree(request)
-                && Keys.personOf(request) instanceof Person person
+                && request.person() instanceof Person person
                 && refusal(person.id()) instanceof String why) {
-            request.response().putHeader("X-Should-Retry", "false"); // OpenAI's and Anthropic's clients obey it.
+            request.putHeader("X-Should-Retry", "false"); // OpenAI's and Anthropic's clients obey it.
             throw ApiException.of(429, "insufficient_quota", why);
         }
     }

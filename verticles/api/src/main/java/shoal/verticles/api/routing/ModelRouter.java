@@ -7,6 +7,7 @@ import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
@@ -30,8 +31,6 @@ import tools.jackson.databind.node.ObjectNode;
  * outlive their coordinator. Any other request is handed on as it is. One event loop.
  */
 public final class ModelRouter {
-    /** The key under which a request notes the coordinator that its jobs go to first. */
-    private static final String FIRST = "coordinator";
 
     /** A request whose coordinator has changed on its way waits for the load again.  */
     private static final int MOST_ADMISSIONS = 3;
@@ -88,7 +87,7 @@ public final class ModelRouter {
 
     /** @throws ApiException while the machine is about to end */
     public void requireOpen(RoutingContext request) {
-        requests.requireOpen(request);
+        requests.requireOpen(request.response()::putHeader);
     }
 
     public boolean isOpen() {
@@ -133,7 +132,7 @@ public final class ModelRouter {
      * @param awaited is told now and then what a silent answer waits for, in machines' names
      */
     public OwnedAnswer own(
-            @Nullable RoutingContext request,
+            @Nullable Requester request,
             ModelCard model,
             Local.Job job,
             Consumer<Local> client,
@@ -142,39 +141,54 @@ public final class ModelRouter {
                 Meter.isFree(request)
                         ? ""
                         : request != null
-                                ? pictures.user(request)
+                                ? request.user()
                                 : job instanceof Local.StartGeneration text
                                         ? text.client().user()
                                         : "");
-        OnBehalf absent = request == null ? null : OnBehalf.of(request);
+        AbsentRequester absent = request instanceof AbsentRequester it ? it : null;
         var answer = new OwnedAnswer(
                 proxy,
                 own,
                 model,
                 absent == null ? job : job.as(job.id(), absent.resumed()),
                 tab,
-                request != null && OpenRequest.of(request) instanceof OpenRequest open
+                request != null && request.listed instanceof OpenRequest open
                         ? open
                         : requests.open(job.user(), model.file(), null),
                 absent == null ? client : ((Consumer<Local>) absent::hear).andThen(client),
                 why -> awaited.accept(pictures.spell(why)));
-        answer.begin(request == null ? proxy.own() : request.get(FIRST, proxy.own()));
+        answer.begin(request == null || request.coordinator == null ? proxy.own() : request.coordinator);
         if (request != null) {
-            OnDemand.refusalOf(request).onSuccess(answer::refuse);
+            request.refusal.onSuccess(answer::refuse);
         }
         return answer;
     }
 
-    /** The model stays loaded until the response is over. Another machine sees to that for what it hands on. */
+    /** As {@link #owning}, without an HTTP request. @param route starts the jobs, unless the whole request is handed on */
+    public Future<Boolean> answer(AbsentRequester request, ObjectNode body, Function<ModelCard, Future<?>> route) {
+        return dispatch(request, body, route, _ -> false, true);
+    }
+
     private Future<Boolean> answer(
             RoutingContext request, ObjectNode body, Route route, Predicate<String> meansDefault, boolean isJob) {
+        return dispatch(
+                pictures.requester(request), body, model -> route.answer(request, body, model), meansDefault, isJob);
+    }
+
+    /** The model stays loaded until the response is over. Another machine sees to that for what it hands on. */
+    private Future<Boolean> dispatch(
+            Requester request,
+            ObjectNode body,
+            Function<ModelCard, Future<?>> route,
+            Predicate<String> meansDefault,
+            boolean isJob) {
         if (isJob) {
-            requests.requireOpen(request);
+            requests.requireOpen(request::putHeader);
             meter.requireTokens(request);
         }
-        return pictures.find(request, body.path("model").asString(""), meansDefault)
+        return pictures.find(request.isForwarded(), body.path("model").asString(""), meansDefault)
                 .compose(model -> Future.future(done -> {
-                    if (isJob) {
+                    if (isJob && !request.isOver()) {
                         list(request, model, done::tryFail);
                     }
                     turn(request, body, model, isJob)
@@ -183,17 +197,19 @@ public final class ModelRouter {
                 }));
     }
 
-    private void list(RoutingContext request, ModelCard model, Consumer<ApiException> fail) {
-        OpenRequest open = requests.open(pictures.user(request), model.file(), pictures.forwarder(request));
-        open.answers(request, fail);
-        if (OnBehalf.of(request) instanceof OnBehalf absent) {
+    private void list(Requester request, ModelCard model, Consumer<ApiException> fail) {
+        OpenRequest open = requests.open(request.user(), model.file(), request.forwarder());
+        request.listed = open;
+        open.answers(fail);
+        request.onEnd(_ -> open.answered());
+        if (request instanceof AbsentRequester absent) {
             open.recordedBy(absent.copied());
         }
     }
 
     /** A request that is handed on, or taken over, has had its turn at another machine. */
-    private Future<Void> turn(RoutingContext request, ObjectNode body, ModelCard model, boolean isJob) {
-        if (pictures.isForwarded(request) || OnBehalf.of(request) instanceof OnBehalf absent && absent.isTakenOver()) {
+    private Future<Void> turn(Requester request, ObjectNode body, ModelCard model, boolean isJob) {
+        if (request.isForwarded() || request.isTakenOver()) {
             return Future.succeededFuture();
         }
         JsonNode prompts = body.path("prompt");
@@ -209,25 +225,25 @@ public final class ModelRouter {
 
     /** One request on its way to a coordinator. */
     private final class Dispatch {
-        private final RoutingContext request;
+        private final Requester request;
         private final ObjectNode body;
-        private final Route route;
+        private final Function<ModelCard, Future<?>> route;
         private long sinceNanos;
         private @Nullable Throwable lost;
         private int admissions;
 
-        Dispatch(RoutingContext request, ObjectNode body, Route route) {
+        Dispatch(Requester request, ObjectNode body, Function<ModelCard, Future<?>> route) {
             this.request = request;
             this.body = body;
             this.route = route;
         }
 
         Future<Boolean> admit(ModelCard model, boolean isJob) {
-            if (request.response().ended()) {
+            if (request.isOver()) {
                 return Future.succeededFuture(true); // No end of the response would release the model.
             }
             SwarmModel listed = pictures.stored(model.file()).orElse(null);
-            if (!demand.isOn() || pictures.isForwarded(request) || listed == null) {
+            if (!demand.isOn() || request.isForwarded() || listed == null) {
                 return begin(new Routing.Wish(model.file(), isJob, null, Set.of()));
             }
             boolean isFirst = ++admissions == 1;
@@ -237,14 +253,14 @@ public final class ModelRouter {
                                     .recover(failure ->
                                             isFirst ? demand.blameFiles(model, failure) : Future.failedFuture(failure)),
                             // The machine with the files may only sleep.
-                            refusal -> pictures.of(request, false)
+                            refusal -> pictures.of(request.isForwarded(), false)
                                     .compose(swarm -> isFirst ? wake(swarm, model) : Future.succeededFuture(false))
                                     .otherwise(false)
                                     .compose(woke -> woke ? admit(model, isJob) : Future.failedFuture(refusal)));
         }
 
         private Future<Boolean> begin(Routing.Wish wish) {
-            return pictures.of(request, false).compose(swarm -> {
+            return pictures.of(request.isForwarded(), false).compose(swarm -> {
                 sinceNanos = System.nanoTime();
                 ModelCard model = swarm.model(wish.file());
                 return model.ready()
@@ -264,30 +280,31 @@ public final class ModelRouter {
             return swarm.self().equals(swarm.overview(model.file()).leader())
                             && own.of(model.file()) instanceof CommandBus bus
                     ? bus.ask(Addresses.NEED_NODES, new Local.NeedNodes(_ -> {}))
-                    : pictures.isForwarded(request) ? Future.succeededFuture(false) : proxy.wake();
+                    : request.isForwarded() ? Future.succeededFuture(false) : proxy.wake();
         }
 
         private Future<Boolean> look(Routing.Wish wish, boolean confirmed) {
-            return pictures.of(request, confirmed).compose(swarm -> follow(swarm, wish, confirmed));
+            return pictures.of(request.isForwarded(), confirmed).compose(swarm -> follow(swarm, wish, confirmed));
         }
 
         /** Only a confirmed picture refuses. The machine that has handed a request on does the waiting. */
         private Future<Boolean> follow(SwarmPicture swarm, Routing.Wish wish, boolean confirmed) {
-            if (request.response().ended()) {
+            if (request.isOver()) {
                 return Future.succeededFuture(true); // It was cancelled while it waited.
             }
-            if (OnDemand.refusalOf(request).result() instanceof String why) {
+            if (request.refusal.result() instanceof String why) {
                 return Future.failedFuture(ApiException.notReady(why));
             }
-            boolean mayWait =
-                    !pictures.isForwarded(request) && !request.response().closed();
-            Duration waited = mayWait ? Duration.ofNanos(System.nanoTime() - sinceNanos) : Routing.TAKE_OVER;
+            Duration waited =
+                    request.isForwarded() ? Routing.TAKE_OVER : Duration.ofNanos(System.nanoTime() - sinceNanos);
             ModelCard model = swarm.model(wish.file());
             return switch (Routing.route(swarm, wish, waited)) {
-                case Routing.Route.Here() -> route.answer(request, body, model).map(true);
+                case Routing.Route.Here() -> route.apply(model).map(true);
                 case Routing.Route.There(NodeId there, boolean asJob)
-                when asJob ->
-                    route.answer(request.put(FIRST, there), body, model).map(true);
+                when asJob -> {
+                    request.coordinator = there;
+                    yield route.apply(model).map(true);
+                }
                 case Routing.Route.There(NodeId there, boolean _) ->
                     addressed(model)
                             .compose(sent -> proxy.handOnWhole(request, sent, there, model.file())
@@ -297,7 +314,7 @@ public final class ModelRouter {
                                         return look(wish.without(there), false);
                                     }));
                 case Routing.Route.Wait() ->
-                    request.vertx().timer(ProxyClient.WATCH_MILLIS).compose(_ -> look(wish, false));
+                    proxy.vertx().timer(ProxyClient.WATCH_MILLIS).compose(_ -> look(wish, false));
                 case Routing.Route.Refuse _ when !confirmed -> look(wish, true);
                 case Routing.Route.Refuse _
                 when admissions > 0
@@ -322,10 +339,10 @@ public final class ModelRouter {
 
         /** The other machine may have another default, and an older one knows its model by the file alone. Null if the body will do as it came. */
         private Future<@Nullable Buffer> addressed(ModelCard model) {
-            return model.file().equals(body.path("model").asString("")) && lost == null
+            return model.file().equals(body.path("model").asString("")) && lost == null && request.hasRawBody()
                     ? Future.succeededFuture(null)
                     : bodies.onWorker(
-                            request,
+                            request.user(),
                             () -> Buffer.buffer(
                                     JsonMapper.shared().writeValueAsBytes(body.put("model", model.file()))));
         }

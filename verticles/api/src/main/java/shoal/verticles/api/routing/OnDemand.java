@@ -3,7 +3,6 @@ package shoal.verticles.api.routing;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -24,7 +23,6 @@ import shoal.codec.residency.ResidencyInput;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import tools.jackson.databind.JsonNode;
@@ -37,9 +35,8 @@ public final class OnDemand {
 
     private static final long POLL_MILLIS = 20;
     private static final int MOST_POLLS = 250;
-    private static final String HOLD = "hold";
-    private static final String REFUSAL = "refusal";
 
+    private final Vertx vertx;
     private final CommandBus bus;
     private final boolean isOn;
     private final Duration interval;
@@ -70,7 +67,8 @@ public final class OnDemand {
      * @param interval as {@link KeepAlive#INTERVAL}
      * @param keepAliveSeconds {@code api.keepAliveSeconds}
      */
-    public OnDemand(CommandBus bus, boolean isOn, Duration interval, int keepAliveSeconds) {
+    public OnDemand(Vertx vertx, CommandBus bus, boolean isOn, Duration interval, int keepAliveSeconds) {
+        this.vertx = vertx;
         this.keepAliveSeconds = keepAliveSeconds;
         bus.listen(Addresses.KEEP_ALIVE, seconds -> {
             this.keepAliveSeconds = seconds;
@@ -89,24 +87,21 @@ public final class OnDemand {
 
     /** Completes with the replica to ask, if there is a choice; never, if the client leaves before. It ends an earlier admission of the request. */
     Future<Optional<NodeId>> acquire(
-            RoutingContext request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
+            Requester request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
         var wish = new ResidencyInput.Acquire(
-                ++requests,
-                model.file(),
-                keepMillis(request, body, isKept),
-                conversation(body, Keys.personOf(request)));
+                ++requests, model.file(), keepMillis(request, body, isKept), conversation(body, request.person()));
         var waiter = new Waiter(model.file(), spell);
-        if (request.get(HOLD) instanceof Long earlier) {
+        if (request.admission instanceof Long earlier) {
             bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(earlier));
         }
-        request.put(HOLD, wish.request());
-        if (request.response().closed()) {
+        request.admission = wish.request();
+        if (request.isOver()) {
             return waiter.admitted.future();
         }
-        var silence = new KeepAlive(request.vertx(), interval, () -> keepAlive(request, body, waiter.why));
+        var silence = new KeepAlive(vertx, interval, () -> keepAlive(request, body, waiter.why));
         waiting.put(wish.request(), waiter);
-        request.put(REFUSAL, waiter.refusal.future());
-        request.addEndHandler(_ -> {
+        request.refusal = waiter.refusal.future();
+        request.onEnd(_ -> {
             silence.stop();
             waiting.remove(wish.request());
             bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(wish.request()));
@@ -119,17 +114,12 @@ public final class OnDemand {
     }
 
     /** The setting does not unload a model of {@code up}. While it was never changed, it leaves an earlier request's wish alone. */
-    private long keepMillis(RoutingContext request, ObjectNode body, boolean isKept) {
-        long asked = Keys.mayManage(request) ? KeepAliveField.millis(body) : Demand.UNSAID;
+    private long keepMillis(Requester request, ObjectNode body, boolean isKept) {
+        long asked = Keys.mayManage(request.person()) ? KeepAliveField.millis(body) : Demand.UNSAID;
         if (asked != Demand.UNSAID || isKept || !isSet) {
             return asked;
         }
         return keepAliveSeconds < 0 ? Demand.FOREVER : keepAliveSeconds * 1000L;
-    }
-
-    /** Completes with the reason if an admitted request turns out to wait in vain; else never. */
-    static Future<String> refusalOf(RoutingContext request) {
-        return request.get(REFUSAL, Promise.<String>promise().future());
     }
 
     /** A coordinator takes a node that has lost its file for one that is gone, and would send the user to switch it on. */
@@ -150,40 +140,26 @@ public final class OnDemand {
     }
 
     /** Keeps a client from giving up until its turn in the model's queue. */
-    Future<Void> keepWaiting(RoutingContext request, ObjectNode body, ModelCard model, Future<Void> turn) {
-        if (turn.isComplete()
-                || request.response().closed()
-                || request.response().ended()) {
+    Future<Void> keepWaiting(Requester request, ObjectNode body, ModelCard model, Future<Void> turn) {
+        if (turn.isComplete() || request.isOver()) {
             return turn;
         }
-        var silence =
-                new KeepAlive(request.vertx(), interval, () -> keepAlive(request, body, reasons.get(model.file())));
-        request.addEndHandler(_ -> silence.stop());
+        var silence = new KeepAlive(vertx, interval, () -> keepAlive(request, body, reasons.get(model.file())));
+        request.onEnd(_ -> silence.stop());
         return turn.andThen(_ -> silence.stop());
     }
 
     /** @param whyUnloaded null if the model serves, and only other requests are in the way */
-    private static void keepAlive(RoutingContext request, ObjectNode body, @Nullable String whyUnloaded) {
-        String path = request.normalizedPath();
-        boolean isOllamas = path.startsWith("/api/");
-        if (isOllamas && whyUnloaded != null) {
-            return; // A load may fail. Ollama's clients wait for it without a limit, and take only an error status for
-            // an error.
-        }
-        String why = Objects.requireNonNullElse(whyUnloaded, "earlier requests are being answered");
-        tellWhy(request, why);
-        if (!body.path("stream").asBoolean(isOllamas && !path.startsWith("/api/embed"))) {
-            Replies.pad(request);
-        } else if (isOllamas) {
-            Replies.padLine(request);
-        } else {
-            Replies.comment(request, why);
-        }
+    private static void keepAlive(Requester request, ObjectNode body, @Nullable String whyUnloaded) {
+        request.keepWaiting(
+                body,
+                Objects.requireNonNullElse(whyUnloaded, "earlier requests are being answered"),
+                whyUnloaded != null);
     }
 
-    private static void tellWhy(RoutingContext request, String why) {
-        if (!why.isEmpty() && !request.response().headWritten()) {
-            request.response().putHeader("Shoal-Waited", why.replaceAll("[^ -~]", "?"));
+    static void tellWhy(Requester request, String why) {
+        if (!why.isEmpty()) {
+            request.putHeader("Shoal-Waited", why.replaceAll("[^ -~]", "?"));
         }
     }
 
@@ -204,12 +180,12 @@ public final class OnDemand {
     }
 
     /** Completes when the model has left, or is found to stay for its running answers or for an older machine. */
-    public Future<?> unload(Vertx vertx, ModelCard model) {
+    public Future<?> unload(ModelCard model) {
         bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Unload(model.file()));
-        return awaitUnloaded(vertx, model.file(), MOST_POLLS);
+        return awaitUnloaded(model.file(), MOST_POLLS);
     }
 
-    private Future<?> awaitUnloaded(Vertx vertx, String file, int polls) {
+    private Future<?> awaitUnloaded(String file, int polls) {
         return bus.picture(false)
                 .compose(swarm -> polls > 0
                                 && swarm.loads().stream()
@@ -217,7 +193,7 @@ public final class OnDemand {
                                                 && state.running() == 0
                                                 && Duration.ZERO.equals(state.expiresIn()))
                         ? vertx.timer(POLL_MILLIS)
-                                .compose(_ -> awaitUnloaded(vertx, file, polls - 1))
+                                .compose(_ -> awaitUnloaded(file, polls - 1))
                                 .mapEmpty()
                         : Future.succeededFuture());
     }

@@ -58,7 +58,11 @@ public final class Pictures {
 
     /** A request that another machine has handed on sees this machine's coordinators alone. */
     public Future<SwarmPicture> of(RoutingContext request, boolean confirmed) {
-        return isForwarded(request) ? whole(false).map(SwarmPicture::alone) : whole(confirmed);
+        return of(isForwarded(request), confirmed);
+    }
+
+    Future<SwarmPicture> of(boolean isForwarded, boolean confirmed) {
+        return isForwarded ? whole(false).map(SwarmPicture::alone) : whole(confirmed);
     }
 
     /** For lists: a machine answers at once, and a role polls first. */
@@ -78,9 +82,13 @@ public final class Pictures {
 
     /** As {@link Routing#find}. Only a confirmed picture says that there is no such model. */
     public Future<ModelCard> find(RoutingContext request, String name, Predicate<String> meansDefault) {
-        return of(request, false)
+        return find(isForwarded(request), name, meansDefault);
+    }
+
+    Future<ModelCard> find(boolean isForwarded, String name, Predicate<String> meansDefault) {
+        return of(isForwarded, false)
                 .map(swarm -> Routing.find(swarm, name, hasRoster ? meansDefault : _ -> false))
-                .recover(_ -> of(request, true).map(swarm -> Routing.find(swarm, name, meansDefault)))
+                .recover(_ -> of(isForwarded, true).map(swarm -> Routing.find(swarm, name, meansDefault)))
                 .recover(failure -> Future.failedFuture(
                         switch (CommandException.codeOf(failure)) {
                             case NOT_FOUND ->
@@ -174,8 +182,17 @@ public final class Pictures {
                 : "";
     }
 
+    /** Returns the same object at each call. Call it once the request has passed its guards. */
+    public Requester requester(RoutingContext request) {
+        String key = Requester.class.getName();
+        if (request.get(key) == null) {
+            request.put(key, new HttpRequester(request, user(request), forwarder(request)));
+        }
+        return request.get(key);
+    }
+
     /** The machine that has handed a request on; null for one that came here directly. */
-    @Nullable NodeId forwarder(RoutingContext request) {
+    public @Nullable NodeId forwarder(RoutingContext request) {
         return isForwarded(request) ? NodeId.parse(request.request().getHeader(ProxyServer.FORWARDER)) : null;
     }
 
@@ -185,9 +202,7 @@ public final class Pictures {
 
     /** Names the client for queues and caches: a person, or else the address that its request comes from. */
     public String user(RoutingContext request) {
-        if (OnBehalf.of(request) instanceof OnBehalf absent) {
-            return absent.user();
-        }
+
         if (door.user(request.request()) instanceof String elsewhere) {
             return elsewhere;
         }

@@ -4,7 +4,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.RoutingContext;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -28,7 +27,6 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.requests.OpenRequest;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.CoordinatorPages;
@@ -167,7 +165,7 @@ public final class ProxyClient {
             if (asked.add(card.coordinator())) {
                 answered = answered.compose(done -> done
                         ? Future.succeededFuture(true)
-                        : handOn(request, null, card.coordinator(), card.file(), wanted)
+                        : handOn(pictures.requester(request), null, card.coordinator(), card.file(), wanted)
                                 .otherwise(false));
             }
         }
@@ -182,39 +180,33 @@ public final class ProxyClient {
 
     /** Hands on a request that is about no model. */
     public Future<Boolean> handOn(RoutingContext request, NodeId machine) {
-        return handOn(request, null, machine, "", _ -> true);
+        return handOn(pictures.requester(request), null, machine, "", _ -> true);
     }
 
     /** Fails if the coordinator is gone before it has answered. @param body in place of the request's own; null for that */
-    Future<Boolean> handOnWhole(RoutingContext request, @Nullable Buffer body, NodeId coordinator, String model) {
-        return handOn(request, body, coordinator, model, _ -> true)
-                .onSuccess(_ -> metrics.answered(request.response().getStatusCode()));
+    Future<Boolean> handOnWhole(Requester request, @Nullable Buffer body, NodeId coordinator, String model) {
+        return handOn(request, body, coordinator, model, status -> {
+            metrics.answered(status);
+            return true;
+        });
     }
 
     private Future<Boolean> handOn(
-            RoutingContext request, @Nullable Buffer body, NodeId coordinator, String model, IntPredicate wanted) {
-        Buffer sent =
-                body != null || request.body() == null ? body : request.body().buffer();
-        String lastEvent = request.request().getHeader("Last-Event-ID");
-        var ask = new Frame.DoorAsk(
-                request.request().method().name(),
-                request.request().uri(),
-                lastEvent == null || lastEvent.length() > Frame.MAX_TEXT_BYTES / 4 ? "" : lastEvent,
-                pictures.user(request),
-                ByteBuffer.wrap(sent == null ? new byte[0] : sent.getBytes()));
+            Requester request, @Nullable Buffer body, NodeId coordinator, String model, IntPredicate wanted) {
+        Frame.DoorAsk ask = request.asAsk(body);
         return peers.connect(coordinator)
                 .compose(peer -> peer.open(StreamKind.DOOR))
                 .timeout(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(stream -> Future.future(taken -> {
-                    var handed = new HandedOn(request.response(), stream, wanted, taken);
-                    if (RequestSpans.context(request) instanceof TraceContext trace
+                    var handed = new HandedOn(request, stream, wanted, taken);
+                    if (request.trace() instanceof TraceContext trace
                             && stream.peer().has(Feature.TRACES)) {
                         stream.send(new Frame.DoorTrace(trace));
                     }
                     handed.begin(ask);
-                    OnDemand.refusalOf(request).onSuccess(why -> handed.refuse(request, ApiException.notReady(why)));
-                    if (OpenRequest.of(request) instanceof OpenRequest open) {
-                        open.handedOn(coordinator, why -> handed.refuse(request, why));
+                    request.refusal.onSuccess(why -> handed.refuse(ApiException.notReady(why)));
+                    if (request.listed instanceof OpenRequest open) {
+                        open.handedOn(coordinator, handed::refuse);
                     }
                     if (!model.isEmpty()) {
                         watch(handed, coordinator, model);

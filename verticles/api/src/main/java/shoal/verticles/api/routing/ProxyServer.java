@@ -1,6 +1,5 @@
 package shoal.verticles.api.routing;
 
-import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClient;
@@ -114,11 +113,6 @@ public final class ProxyServer {
             options.putHeader("Host", "localhost");
         }
         return key == null ? options : options.putHeader("Authorization", "Bearer " + key);
-    }
-
-    /** Opens a request to this machine's HTTP server, as one of its own programs would. */
-    public Future<HttpClientRequest> post(String path) {
-        return client.request(toOwnServer(HttpMethod.POST, path).putHeader("Content-Type", "application/json"));
     }
 
     /** Returns the client of a forwarded request, or null for a request that came here directly. */

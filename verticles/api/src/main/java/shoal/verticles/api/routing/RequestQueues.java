@@ -3,13 +3,11 @@ package shoal.verticles.api.routing;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.ext.web.RoutingContext;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.internal.serving.RequestQueue;
@@ -17,7 +15,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.config.Profile;
 
-/** Holds HTTP requests in a {@link RequestQueue} for each model until their turn, and refuses those that find no room. One event loop. */
+/** Holds requests in a {@link RequestQueue} for each model until their turn, and refuses those that find no room. One event loop. */
 public final class RequestQueues {
     /** Quick questions, such as for a count of tokens, do not wait behind a model's answers. */
     public enum Work {
@@ -30,19 +28,16 @@ public final class RequestQueues {
 
     private final Vertx vertx;
     private final Supplier<Profile.Coordinator> settings;
-    private final Function<RoutingContext, String> users;
+
     private final Set<Promise<Void>> waiting = new HashSet<>();
     private final Map<Key, RequestQueue<Promise<Void>>> queues = new HashMap<>();
 
-    /** @param settings are read whenever a queue has been empty @param users as {@link Pictures#user} */
-    public RequestQueues(
-            Vertx vertx,
-            Supplier<Profile.Coordinator> settings,
-            Function<RoutingContext, String> users,
-            ApiMetrics metrics) {
+    /** @param settings are read whenever a queue has been empty */
+    public RequestQueues(Vertx vertx, Supplier<Profile.Coordinator> settings, ApiMetrics metrics) {
+
         this.vertx = vertx;
         this.settings = settings;
-        this.users = users;
+
         metrics.countWaiting(waiting::size);
     }
 
@@ -51,9 +46,9 @@ public final class RequestQueues {
      *
      * @param jobs how many answers it asks for
      */
-    public Future<Void> turn(RoutingContext request, Work work, String model, int jobs) {
+    public Future<Void> turn(Requester request, Work work, String model, int jobs) {
         Promise<Void> turn = Promise.promise();
-        if (request.response().closed() || request.response().ended()) {
+        if (request.isOver()) {
             return turn.future();
         }
         var key = new Key(work, model);
@@ -61,14 +56,14 @@ public final class RequestQueues {
                 key,
                 _ -> new RequestQueue<>(
                         settings.get().sequences(), settings.get().queue()));
-        if (!queue.offer(turn, users.apply(request), jobs)) {
+        if (!queue.offer(turn, request.user(), jobs)) {
             return Future.failedFuture(
                     ApiException.busy("the queue is full: " + settings.get().queue()
                             + " requests may wait beside those that run. Ask again later, or raise coordinator.queue"));
         }
         waiting.add(turn);
         turn.future().onComplete(_ -> waiting.remove(turn));
-        request.addEndHandler(_ -> leave(key, queue, turn, request.failure()));
+        request.onEnd(failure -> leave(key, queue, turn, failure.orElse(null)));
         advance(queue);
         return turn.future();
     }

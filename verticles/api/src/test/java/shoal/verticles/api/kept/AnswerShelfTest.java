@@ -4,28 +4,41 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.kept.AnswerOrigin;
+import shoal.codec.internal.kept.AnswerReplica;
+import shoal.codec.internal.kept.ReplicaInput;
+import shoal.codec.internal.kept.Transcript;
 import shoal.verticles.api.http.ApiException;
 
 final class AnswerShelfTest {
-    private final AnswerShelf shelf = new AnswerShelf(100_000);
+    private final AnswerShelf shelf = new AnswerShelf(100_000, _ -> {});
 
     private KeptAnswer begin(String id, String user, int questionBytes) {
-        return shelf.add(new KeptAnswer(id, user, new Transcript("", new byte[questionBytes])));
+        var question = new Transcript.Question(Transcript.CHAT, ByteBuffer.allocate(questionBytes));
+        return shelf.add(new KeptAnswer(
+                id, user, new AnswerReplica(NodeId.ofPublicKey(new byte[1]), question, AnswerOrigin.ANY)));
+    }
+
+    private void change(KeptAnswer answer, ReplicaInput... inputs) {
+        List.of(inputs).forEach(input -> answer.replica.handle(input, 0));
+        shelf.count(answer);
     }
 
     private void finish(String id, String user, int letters) {
-        KeptAnswer answer = begin(id, user, 0);
-        Transcript text = answer.transcript();
-        text.content.repeat('a', letters);
-        text.end("{}", true);
-        answer.grew();
+        change(
+                begin(id, user, 0),
+                new ReplicaInput.Begin(),
+                new ReplicaInput.Wrote(Transcript.Growth.ofText("", "a".repeat(letters))),
+                new ReplicaInput.Ended(new Transcript.End("{}", true)));
     }
 
     private List<String> keptAfter(Duration time) {
-        shelf.tidy(System.nanoTime() + time.toNanos());
+        shelf.tidy(time.toNanos());
         return shelf.all().stream().map(each -> each.id).toList();
     }
 
@@ -60,13 +73,11 @@ final class AnswerShelfTest {
     void answersThatEndGiveTheirPlacesBack() {
         finish("awaited", "ann", 1_000);
         for (int i = 0; i < 4_000; i++) {
-            begin("a" + i, "ann", 30_000).stop();
+            change(begin("a" + i, "ann", 30_000), new ReplicaInput.Stop());
         }
         List<String> kept = keptAfter(Duration.ZERO);
         assertEquals(List.of("awaited", "a3999"), List.of(kept.getFirst(), kept.getLast()));
-        assertTrue(shelf.all().stream()
-                        .mapToLong(each -> each.transcript().sizeBytes())
-                        .sum()
-                <= 100_000);
+        assertTrue(
+                shelf.all().stream().mapToLong(each -> each.replica.sizeBytes()).sum() <= 100_000);
     }
 }

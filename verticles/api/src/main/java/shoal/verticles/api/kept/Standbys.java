@@ -1,0 +1,66 @@
+package shoal.verticles.api.kept;
+
+import io.vertx.core.Future;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.kept.AnswerReplica;
+import shoal.codec.internal.kept.CopyMessage;
+import shoal.codec.internal.kept.CopyReply;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.verticles.client.CoordinatorPages;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+
+/** Carries messages about kept answers to the machines that may coordinate, and so may see text. */
+record Standbys(Peers peers, String cluster) {
+    /** Calls the listener for each standby that connects. */
+    void onConnect(Consumer<NodeId> listener) {
+        peers.onPeer(peer -> {
+            if (isStandby(peer)) {
+                listener.accept(peer.id());
+            }
+        });
+    }
+
+    private boolean isStandby(PeerConnection peer) {
+        return peer.isCoordinatorOf(cluster) && peer.has(Feature.KEPT_ANSWERS);
+    }
+
+    Future<List<NodeId>> connected() {
+        return peers.connected()
+                .map(all -> all.stream()
+                        .filter(this::isStandby)
+                        .map(PeerConnection::id)
+                        .distinct()
+                        .toList())
+                .otherwise(List.of());
+    }
+
+    /** @param path below {@link KeptRoutes#PATH} @param givenUp ends the call when it succeeds */
+    Future<CopyReply> send(NodeId machine, String path, String user, CopyMessage message, Future<Void> givenUp) {
+        byte[] body = message.toBytes();
+        if (body.length > Frame.DoorAsk.MAX_BODY_BYTES) {
+            return Future.failedFuture("it is too large");
+        }
+        var ask = new Frame.DoorAsk("POST", KeptRoutes.PATH + path, "", user, ByteBuffer.wrap(body));
+        return CoordinatorPages.ask(peers, machine, ask, givenUp, Frame.DoorAsk.MAX_BODY_BYTES)
+                .map(CopyReplies::read);
+    }
+
+    /** Sends each a probe, and completes with the replies that come in time. */
+    Future<Map<NodeId, CopyReply>> askAll(String path, String user) {
+        Map<NodeId, CopyReply> replies = new TreeMap<>();
+        Future<Void> deadline = peers.vertx().timer(AnswerReplica.PROBE.toMillis());
+        return connected()
+                .compose(all -> Future.join(all.stream()
+                        .map(machine -> send(machine, path, user, new CopyMessage.Probe(false), deadline)
+                                .map(reply -> replies.put(machine, reply)))
+                        .toList()))
+                .transform(_ -> Future.succeededFuture(replies));
+    }
+}
