@@ -141,7 +141,7 @@ final class ComputePart {
                 host.memoryBytes(),
                 host.kernelsName(),
                 host.devices(),
-                host::speeds,
+                host.speedMeter()::speeds,
                 StageHost.architectures(),
                 host::paging,
                 profile.compute().sparesBattery() ? new Battery()::isDischarging : () -> false,

@@ -36,7 +36,7 @@ import shoal.verticles.dht.SavedTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.NodeMemory;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.Membership;
@@ -220,7 +220,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                 started.profile(),
                 node.store(),
                 book,
-                () -> StageHost.memoryBytes(started.profile().compute())));
+                () -> NodeMemory.memoryBytes(started.profile().compute())));
         view = new SwarmView(started, book, page(), settings.software());
         var answers = new Drain(started, view);
         node.deploy(new OrderDesk(started, book, view, departure, answers, toldStart));

@@ -129,10 +129,10 @@ final class IdleSlices {
             return false;
         }
         if (taken > 0 && hasAnswered) {
-            taken = Math.max(taken, host.speedSamples()); // Answers measure it too.
+            taken = Math.max(taken, host.speedMeter().samples()); // Answers measure it too.
         }
-        if (now - nextNanos >= 0 && (taken < FIRST_SLICES || host.takeWishForSpeeds())) {
-            idle(host::measure).onComplete(_ -> {
+        if (now - nextNanos >= 0 && (taken < FIRST_SLICES || host.speedMeter().takeWishForSpeeds())) {
+            idle(host.speedMeter()::measure).onComplete(_ -> {
                 long took = System.nanoTime() - now;
                 long pause = ++taken < FIRST_SLICES ? FIRST_PAUSE_NANOS : LAST_PAUSE_NANOS;
                 long factor = taken < PROMPT_SLICES

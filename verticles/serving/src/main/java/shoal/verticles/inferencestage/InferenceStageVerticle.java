@@ -413,7 +413,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                         () -> Objects.requireNonNull(host.tokenizer(task.infoHash(), task.layers())),
                         profile.compute().replayBytes(),
                         shelf,
-                        nanos -> host.computed(stage, nanos))
+                        nanos -> host.speedMeter().computed(stage, nanos))
                 .paged(host.expertCache(stage), StagePaging.TIMEOUT_NANOS);
     }
 

@@ -54,7 +54,7 @@ public final class SpeedProbe {
             var layers = new RandomLayers(pure, Math.min(MOST_BYTES, host.memoryBytes() / 4), arena);
             try (Stage stage = Architectures.open(layers, layers.range(), StageSettings.of(host.kernels()))) {
                 if (stage.compiled().isDisplaced()) {
-                    return host.triedSpeed();
+                    return host.speedMeter().triedSpeed();
                 }
                 long nanos = Long.MAX_VALUE;
                 for (int round = known.isEmpty() && !host.hasStages() ? COLD_ROUNDS : 1; round > 0; round--) {

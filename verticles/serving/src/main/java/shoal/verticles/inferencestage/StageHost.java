@@ -11,18 +11,14 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -32,25 +28,21 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
-import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.ByteRange;
-import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Abilities;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
-import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Provenance;
@@ -67,7 +59,6 @@ public final class StageHost implements AutoCloseable {
     /** It is short, because a request may come that waits for a stage. */
     private static final long SETTLING_NANOS = 50_000_000;
 
-    private static final long MOST_RESERVED_BYTES = 8L << 30;
     private static final long IDLE_NANOS = 10_000_000_000L;
 
     private final Kernels kernels;
@@ -75,27 +66,10 @@ public final class StageHost implements AutoCloseable {
     private final NodeDevices devices;
     private final String order;
     private final int threads;
-    private final int maxContext;
-
-    /** A stage keeps room for a sequence of this length, as far as the memory allows. */
-    private final int wantedContext;
-
-    private final CacheType cacheType;
-    private final long memoryBytes;
-
-    /** The part of that memory that is on GPUs, where no paged expert can lie. */
-    private final long gpuBytes;
-
-    private final @Nullable SpeedBook speeds;
+    private final NodeMemory memory;
+    private final SpeedMeter speedMeter;
     private final NodeExperts experts;
     private final StageSections sections = new StageSections();
-    private final AtomicBoolean speedsAreWanted = new AtomicBoolean();
-
-    /** Which of the stages is measured next; of the computing thread. */
-    private int measuredNext;
-
-    /** Of the memory, what weights and caches may fill; others live on a machine that was not told how much to give. */
-    private final long fillBytes;
 
     /** Replaced, never changed: it is read on event loops, which must not wait for a thread that opens a stage. */
     private volatile List<Open> open = List.of();
@@ -108,8 +82,6 @@ public final class StageHost implements AutoCloseable {
     private volatile long helpedNanos = System.nanoTime();
     private volatile long workedNanos = System.nanoTime();
     private volatile long openedNanos = System.nanoTime();
-    private volatile long draftBytes;
-    private long reservedBytes; // of stages that are being opened
     private boolean closed;
 
     /** By pieces root, made when a session needs one. */
@@ -189,19 +161,20 @@ public final class StageHost implements AutoCloseable {
         kernelsName = opened.provider();
         devices = new NodeDevices(opened);
         LOG.info("kernels: {} ({})", kernelsName, opened.why());
-        speeds = notes == null ? null : new SpeedBook(notes, kernelsName + " " + compute.threadCount());
+        speedMeter = new SpeedMeter(
+                notes == null ? null : new SpeedBook(notes, kernelsName + " " + compute.threadCount()),
+                devices,
+                () -> open,
+                this::requireSound);
         order = orderOf(kernels);
         threads = settings.threads();
-        maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
-        wantedContext = MemoryAccount.wantedContext(maxContext, compute.contextLength());
-        cacheType = CacheType.of(compute.cache());
-        gpuBytes = compute.memoryBytes() == 0 ? devices.dedicatedBytes() : 0;
-        memoryBytes = memoryBytes(compute) + gpuBytes;
-        fillBytes = compute.memoryBytes() == 0 ? machineMemoryBytes() / 2 + gpuBytes : memoryBytes;
+        memory = new NodeMemory(compute, devices.dedicatedBytes());
         // Beside a device whose answers are inexact anyway, the CPU can take the stages that page their experts.
         Kernels paging = kernels.dependsOnBatch() ? kernels.onProcessor() : kernels;
         experts = new NodeExperts(
-                compute, new NodeExperts.Machine(paging, orderOf(paging), machineMemoryBytes(), this::freeBytes));
+                compute,
+                new NodeExperts.Machine(
+                        paging, orderOf(paging), machineMemoryBytes(), () -> memory.freeMainBytes(open)));
         if (asksForPaging(compute) && !experts.pages()) {
             kernels.close();
             throw new ProfileException("compute.expertBytes and compute.holdExperts page experts on the CPU, and "
@@ -216,17 +189,6 @@ public final class StageHost implements AutoCloseable {
 
     private static boolean asksForPaging(Profile.Compute compute) {
         return compute.heldExperts() != null || compute.expertBytes() > 0;
-    }
-
-    /** The system and other programs keep a quarter of a machine that was not told how much to give. */
-    public static long withoutReserve(long machineBytes) {
-        return machineBytes - Math.min(machineBytes / 4, MOST_RESERVED_BYTES);
-    }
-
-    private long freeBytes() {
-        return memoryBytes
-                - gpuBytes
-                - open.stream().mapToLong(Open::takenBytes).sum();
     }
 
     public NodeExperts experts() {
@@ -308,11 +270,6 @@ public final class StageHost implements AutoCloseable {
         return devices.all();
     }
 
-    /** The bytes of weights that its device read in a second of its trial, or 0. */
-    long triedSpeed() {
-        return devices.triedSpeed();
-    }
-
     public Offloading offloading() {
         return devices.offloading();
     }
@@ -350,8 +307,7 @@ public final class StageHost implements AutoCloseable {
                 .filter(known -> known.shard().piecesRoot().equals(piecesRoot)
                         && known.stage().range().contains(layers))
                 .findFirst()
-                .map(known -> sections.open(
-                        known, layers, new StageSettings(kernels, maxContext, cacheType), freeBytes() + gpuBytes))
+                .map(known -> sections.open(known, layers, memory.settings(kernels), memory.freeBytes(open)))
                 .orElse(null);
     }
 
@@ -375,18 +331,17 @@ public final class StageHost implements AutoCloseable {
 
     /** Whether a draft model runs in this process. It needs the cores between two steps. */
     boolean hasDraftModel() {
-        return draftBytes > 0;
+        return memory.draftBytes() > 0;
     }
 
     /** Leaves so much to this machine's draft models. Returns whether a stage's room changes by that. */
     boolean leaveToDrafts(long bytes) {
         List<Stage> stages = usable().stream().map(Open::stage).toList();
         List<StageRoom> before = stages.stream().map(this::room).toList();
-        draftBytes = bytes;
+        memory.leaveToDrafts(bytes);
         return !before.equals(stages.stream().map(this::room).toList());
     }
 
-    /** A model's stages on this node hold equally long sequences, in what the other models leave them. */
     StageRoom room(Stage stage) {
         if (sections.wholeOf(stage) != stage) {
             return sections.room(stage, room(sections.wholeOf(stage)));
@@ -395,32 +350,11 @@ public final class StageHost implements AutoCloseable {
         if (!(all.stream().filter(known -> known.stage() == stage).findFirst().orElse(null) instanceof Open self)) {
             throw CommandException.notLoaded();
         }
-        Map<Boolean, List<Open>> isOwn = all.stream()
-                .filter(other -> !self.replaces(other))
-                .collect(Collectors.partitioningBy(other -> other.model().equals(self.model())));
-        List<MemoryAccount.Stage> own = isOwn.getOrDefault(true, List.of()).stream()
-                .map(known -> known.memory().inAccount())
-                .toList();
-        List<Open> others = isOwn.getOrDefault(false, List.of());
-        long taken = others.stream().mapToLong(Open::takenBytes).sum();
-        long sequences = taken
-                - others.stream()
-                        .mapToLong(known -> known.memory().weightsBytes())
-                        .sum();
-        int wanted = Math.min(wantedContext, stage.contextLength());
-        LongFunction<MemoryAccount> within =
-                bytes -> new MemoryAccount(bytes, own).beside(taken, Math.max(0, sequences), wanted);
-        int context = Math.max(
-                MemoryAccount.leastContext(wanted),
-                within.apply(memoryBytes - draftBytes).longestContext(stage.contextLength()));
-        long share = within.apply(Math.min(fillBytes, memoryBytes - draftBytes))
-                .shareOf(self.memory().inAccount(), wanted);
-        return StageRoom.of(stage.memory(), share, context)
-                .within(Math.max(wantedContext, stage.compiled().mostPositions()));
+        return memory.room(self, all);
     }
 
     /** The pieces root of the whole model that this file is, or is a shard of. */
-    private static Hash256 modelOf(Gguf header, Hash256 piecesRoot) {
+    static Hash256 modelOf(Gguf header, Hash256 piecesRoot) {
         return header.text(ShardKeys.MODEL_ROOT) instanceof String root ? Hash256.parse(root) : piecesRoot;
     }
 
@@ -430,15 +364,9 @@ public final class StageHost implements AutoCloseable {
                 .toList();
     }
 
-    /** What stages may take in all under these settings: the machine's offer without the process itself. */
-    public static long memoryBytes(Profile.Compute compute) {
-        return MemoryAccount.usableBytes(
-                compute.memoryBytes() == 0 ? withoutReserve(machineMemoryBytes()) : compute.memoryBytes());
-    }
-
     /** What stages may take in all. */
     public long memoryBytes() {
-        return memoryBytes;
+        return memory.totalBytes();
     }
 
     /**
@@ -466,7 +394,7 @@ public final class StageHost implements AutoCloseable {
         try {
             ExpertRegistry mixture = ExpertRegistry.of(file.header()).within(wish.layers());
             OverlaidModel overlaid = OverlaidModel.of(file, wish.overlayFiles());
-            Reserved reserved = reserve(overlaid.header(), wish, mixture);
+            NodeMemory.Reserved reserved = reserve(overlaid.header(), wish, mixture);
             needed = reserved.bytes();
             Kernels computing = reserved.limits() == null ? kernels : experts.kernels();
             held = computing.readsWeightsInPlace() ? experts.open(wish, file, reserved.limits()) : null;
@@ -484,15 +412,16 @@ public final class StageHost implements AutoCloseable {
             Stage stage = Architectures.open(
                     overlaid.over(cache == null ? source : new PagedModel(source, cache)),
                     wish.layers(),
-                    new StageSettings(computing, maxContext, cacheType));
+                    memory.settings(computing));
             stage.passedOver().forEach(note -> LOG.info("{}", note));
             if (tensors != null && early != null && !tensors.isWhole()) {
                 return arrive(opened(wish, file, stage, needed, held), tensors, early);
             }
-            if (stage.compiled().mostPositions() < stage.contextLength() && wantedContext < stage.contextLength()) {
+            if (stage.compiled().mostPositions() < stage.contextLength()
+                    && memory.wantedContext() < stage.contextLength()) {
                 LOG.warn(
                         "the GPU's memory limits the context to {} tokens. --context asks for more, at a lower speed.",
-                        Math.max(wantedContext, stage.compiled().mostPositions()));
+                        Math.max(memory.wantedContext(), stage.compiled().mostPositions()));
             }
             if (!stage.placement().isEmpty()) {
                 LOG.info("layers {}, counted from 0: {}", wish.layers(), stage.placement());
@@ -505,7 +434,7 @@ public final class StageHost implements AutoCloseable {
             close(held, file);
             throw failure;
         } finally {
-            release(needed);
+            memory.release(needed);
         }
     }
 
@@ -592,85 +521,9 @@ public final class StageHost implements AutoCloseable {
         return null;
     }
 
-    /** @param limits null if its experts are mapped */
-    private record Reserved(long bytes, NodeExperts.@Nullable Limits limits) {}
-
-    /** Keeps what the layers need for them while they are opened. */
-    private synchronized Reserved reserve(Gguf header, Local.OpenStage wish, ExpertRegistry mixture) {
-        LayerRange layers = wish.layers();
-        StageMemory needs = Architectures.memory(header, layers, cacheType);
-        int wanted = Math.min(wantedContext, Architectures.config(header).contextLength());
-        int least = MemoryAccount.leastContext(wanted);
-        // Another cut of the same layers maps the same bytes, and is dropped once this one computes.
-        List<Open> staying = open.stream()
-                .filter(stage -> !stage.overlaps(wish.stageRoot(), layers))
-                .toList();
-        long taken =
-                reservedBytes + staying.stream().mapToLong(Open::takenBytes).sum();
-        taken += experts.bytesBeside(
-                open.stream().map(Open::held).filter(Objects::nonNull).toList(), wish.piecesRoot());
-        // Experts are paged before the context is shortened.
-        long pageable =
-                mixture.isEmpty() || !experts.pages() ? 0 : mixture.totalBytes() - ExpertSlots.leastBytes(mixture);
-        int context = Math.max(
-                least,
-                new MemoryAccount(
-                                memoryBytes - taken,
-                                List.of(needs.less(pageable).inAccount()))
-                        .longestContext(wanted));
-        if (pageable > 0 && needs.inAccount().bytes(context) > memoryBytes - taken) {
-            // Paged experts fill all that is left, so a long request would find no room later.
-            long affordable = Math.min(
-                            (memoryBytes - taken) / 4,
-                            (memoryBytes
-                                            - taken
-                                            - needs.less(pageable).inAccount().bytes(0))
-                                    / 2)
-                    / Math.max(1, needs.cacheBytesPerToken());
-            context = Math.max(
-                    context,
-                    Math.clamp(
-                            affordable,
-                            0,
-                            Math.min(
-                                    MemoryAccount.ROOMY_CONTEXT,
-                                    Math.min(
-                                            maxContext,
-                                            Architectures.config(header).contextLength()))));
-        }
-        long needed = needs.inAccount().bytes(context);
-        long trunk = needed - mixture.totalBytes();
-        NodeExperts.Limits limits =
-                experts.limitsFor(wish, mixture, memoryBytes - taken - trunk, memoryBytes - gpuBytes - taken - trunk);
-        if (limits != null) {
-            needed = trunk + limits.shareBytes();
-            taken -= experts.yieldedBytes(wish, limits);
-        }
-        // The model's other stages make do with the least context too.
-        taken -= staying.stream()
-                .filter(stage -> stage.model().equals(modelOf(header, wish.stageRoot())))
-                .mapToLong(stage -> Math.max(
-                        0, stage.takenBytes() - stage.memory().inAccount().bytes(least)))
-                .sum();
-        if (needed > memoryBytes - taken) {
-            throw new CommandException(
-                    ErrorCode.MEMORY,
-                    String.format(
-                            java.util.Locale.ROOT,
-                            "layers %s need %s for weights and a context of %,d tokens, and this machine has %s left of %s. "
-                                    + "Add a machine, offer more (shoal config set memory), or shorten the context (shoal config set context).",
-                            layers,
-                            ByteSize.text(needed),
-                            context,
-                            ByteSize.text(Math.max(0, memoryBytes - taken)),
-                            ByteSize.text(memoryBytes)));
-        }
-        reservedBytes += needed;
-        return new Reserved(needed, limits);
-    }
-
-    private synchronized void release(long bytes) {
-        reservedBytes -= bytes;
+    /** The lock keeps stages from coming and going while they are counted. */
+    private synchronized NodeMemory.Reserved reserve(Gguf header, Local.OpenStage wish, ExpertRegistry mixture) {
+        return memory.reserve(header, wish, mixture, open, experts);
     }
 
     /** It is open from now on, unless another load has opened the same meanwhile: then it is that. */
@@ -727,18 +580,6 @@ public final class StageHost implements AutoCloseable {
         return !open.isEmpty();
     }
 
-    /** Tries out for some milliseconds how fast one of the open stages is, each time another; on the computing thread. */
-    void measure() {
-        SpeedBook book = speeds;
-        List<Open> all = open.stream().filter(Open::isResident).toList();
-        if (book != null && !all.isEmpty()) {
-            Open chosen = all.get(measuredNext++ % all.size());
-            requireSound(chosen.stage());
-            note(chosen, StageSpeed.tokenNanos(chosen.stage()));
-            book.keep(System.nanoTime());
-        }
-    }
-
     /** A stage whose new group is still slow for want of compiled code, or null. */
     @Nullable Stage withColdGroup() {
         return open.stream()
@@ -773,53 +614,12 @@ public final class StageHost implements AutoCloseable {
         }
     }
 
-    /** A stage has computed one token, near the beginning of its sequence, in earnest. */
-    void computed(Stage stage, long nanos) {
-        for (Open known : open) {
-            if (known.stage() == stage && known.isResident()) {
-                note(known, nanos);
-            }
-        }
-    }
-
-    private void note(Open of, long tokenNanos) {
-        SpeedBook book = speeds;
-        if (book != null
-                && !GroupLeader.isHelped(of.stage().compiled())
-                && !of.stage().compiled().isDisplaced()) {
-            // The planner adds the cost of the layers that do not fit a GPU.
-
-            double slowdown =
-                    of.stage().placement().isEmpty() ? 1 : devices.offloading().slowdown(of.takenBytes());
-            book.measured(of.kind(), slowdown * of.tokenBytes() * 1e9 / Math.max(1, tokenNanos), System.nanoTime());
-        }
-    }
-
-    /** How often the least known of the open stages' kinds of weights was measured. It does not block. */
-    int speedSamples() {
-        SpeedBook book = speeds;
-        return book == null
-                ? 0
-                : open.stream()
-                        .mapToInt(known -> book.samples(known.kind()))
-                        .min()
-                        .orElse(0);
-    }
-
     int threads() {
         return threads;
     }
 
-    /** Whether {@link #speeds} was called since the last call. */
-    boolean takeWishForSpeeds() {
-        return speedsAreWanted.getAndSet(false);
-    }
-
-    /** How fast stages ran here, for each kind of weights. */
-    public List<Result.Speed> speeds() {
-        speedsAreWanted.set(true);
-        List<Result.Speed> measured = speeds == null ? List.of() : speeds.all();
-        return measured.isEmpty() ? devices.triedSpeeds() : measured;
+    public SpeedMeter speedMeter() {
+        return speedMeter;
     }
 
     private static ModelFile openFile(Local.OpenStage wish) throws IOException {

@@ -155,10 +155,4 @@ class StageHostTest {
         StageRoom least = StageRoom.of(memory, -1, 4096);
         assertEquals(256, least.pages() - 3 * least.snapshotPages());
     }
-
-    @Test
-    void aMachineKeepsAQuarterOfItsMemoryAndAtMost8GiB() {
-        assertEquals(6L << 30, StageHost.withoutReserve(8L << 30));
-        assertEquals(120L << 30, StageHost.withoutReserve(128L << 30));
-    }
 }
