@@ -34,10 +34,8 @@ public final class RequestRoutes {
     /** A machine that has just lost its power still counts as connected, and the list must come within a second. */
     private static final Duration LISTING = Duration.ofMillis(700);
 
-    private static final Duration CANCELLING = Duration.ofSeconds(5);
-
     /** A busy machine needs seconds to end a full queue. The wait for one that has died ends sooner, with its connection. */
-    private static final Duration CANCELLING_MANY = Duration.ofMinutes(1);
+    private static final Duration CANCELLING = Duration.ofMinutes(1);
 
     private final Peers peers;
     private final CommandBus bus;
@@ -89,7 +87,7 @@ public final class RequestRoutes {
                 own.book(),
                 ofSwarm -> own.cancel(wish, ofSwarm),
                 wish,
-                wish.id() == null ? CANCELLING_MANY : CANCELLING,
+                CANCELLING,
                 all -> new Reply.Cancelled(
                         all.stream().mapToInt(Reply.Cancelled::cancelled).sum()));
     }
