@@ -198,7 +198,7 @@ public final class Machine implements AutoCloseable {
             EventLoopWatch.start(started.vertx(), environment.path(stallLog));
         }
         CommandBus bus = CommandBus.install(started.vertx());
-        QuicEndpoint quic = await(QuicEndpoint.open(
+        QuicEndpoint quic = awaitWithoutBus(QuicEndpoint.open(
                 started.vertx(),
                 identity,
                 quicSettings(entry.secret(), own == null ? addresses.withoutBus(welcome) : own.quic()),
@@ -210,7 +210,7 @@ public final class Machine implements AutoCloseable {
         if (entry.bus() == Membership.Bus.ON_DEMAND) {
             quic.openBusOnDemand(busOpener);
         }
-        await(RelayStart.start(quic, profile, has(Part.RENDEZVOUS) ? Role.RENDEZVOUS : membership.role()));
+        now.await(RelayStart.start(quic, profile, has(Part.RENDEZVOUS) ? Role.RENDEZVOUS : membership.role()));
         return now;
     }
 
@@ -515,17 +515,18 @@ public final class Machine implements AutoCloseable {
 
     private static void awaitEnd(Future<?> closing, long untilNanos) {
         try {
-            await(closing, untilNanos - System.nanoTime());
+            awaitWithoutBus(closing, untilNanos - System.nanoTime());
         } catch (RuntimeException late) {
             LOG.debug("did not leave in order: {}", late.toString());
         }
     }
 
-    static <T> T await(Future<T> future) {
-        return await(future, STEP.toNanos());
+    /** For the steps before there is a {@link Running}, whose wait all later ones use. */
+    static <T> T awaitWithoutBus(Future<T> future) {
+        return awaitWithoutBus(future, STEP.toNanos());
     }
 
-    private static <T> T await(Future<T> future, long nanos) {
+    private static <T> T awaitWithoutBus(Future<T> future, long nanos) {
         CompletableFuture<T> completable = future.toCompletionStage().toCompletableFuture();
         try {
             return completable.orTimeout(nanos, TimeUnit.NANOSECONDS).join();

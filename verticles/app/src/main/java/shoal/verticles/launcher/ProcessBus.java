@@ -79,7 +79,7 @@ final class ProcessBus {
     }
 
     private Cluster join(OwnAddresses.Choice own, List<Endpoint> members, @Nullable ClusterSecret shared) {
-        return Machine.await(Cluster.join(
+        return Machine.awaitWithoutBus(Cluster.join(
                 new VertxOptions().setPreferNativeTransport(true),
                 new Cluster.Settings(
                         self,
@@ -162,7 +162,7 @@ final class ProcessBus {
             }
             cluster = joined;
         }
-        Machine.await(BusBridge.open(vertx, process.bus(), joined, self));
+        process.await(BusBridge.open(vertx, process.bus(), joined, self));
         attach(process, streams, joined, own);
         return joined;
     }
