@@ -39,18 +39,22 @@ public enum CodingAgent {
     }
 
     /**
-     * Returns the model that the user's arguments choose for the agent, or null. It must be one of the swarm's, and {@link #command} leaves
-     * the option out.
+     * The user's arguments for an agent.
      *
-     * @throws IOException if an argument leads away from the swarm
+     * @param model that they choose, if any; it must be one of the swarm's
+     * @param rest without the model's option
      */
-    public @Nullable String check(List<String> arguments) throws IOException {
+    public record Checked(@Nullable String model, List<String> rest) {}
+
+    /** @throws IOException if an argument leads away from the swarm */
+    public Checked check(List<String> arguments) throws IOException {
         var given = new AgentArguments(arguments);
         List<String> models = given.take(MODEL_OPTION);
         if (given.find(refused) instanceof String argument) {
             throw AgentRun.refusal("the argument " + argument);
         }
-        return models.isEmpty() ? null : models.getLast().replaceFirst("^" + AgentRun.PROVIDER + "/", "");
+        String model = models.isEmpty() ? null : models.getLast().replaceFirst("^" + AgentRun.PROVIDER + "/", "");
+        return new Checked(model, given.remaining());
     }
 
     /**
@@ -58,10 +62,9 @@ public enum CodingAgent {
      * @throws IOException if a setting that cannot be overridden leads away from the swarm
      */
     public ProcessBuilder command(
-            Environment environment, Path program, List<String> arguments, SwarmEndpoint swarm, Path scratch)
+            Environment environment, Path program, Checked arguments, SwarmEndpoint swarm, Path scratch)
             throws IOException, InterruptedException {
-        var run = new AgentRun(environment, program, arguments, swarm, scratch);
-        run.arguments.take(MODEL_OPTION);
+        var run = new AgentRun(environment, program, arguments.rest(), swarm, scratch);
         return run.command(
                 switch (this) {
                     case CLAUDE -> ClaudeCode.configure(run);

@@ -43,9 +43,12 @@ final class CodingAgentTest {
         variables.put("CLAUDE_CODE_MANAGED_SETTINGS_PATH", "~/managed");
         variables.put("OPENCODE_TEST_MANAGED_CONFIG_DIR", "~/managed");
         variables.put("QWEN_CODE_SYSTEM_SETTINGS_PATH", "~/managed/qwen.json");
-        agent.check(List.of(arguments));
         return agent.command(
-                Environment.ofProcess().withVariables(variables), program(), List.of(arguments), SWARM, scratch);
+                Environment.ofProcess().withVariables(variables),
+                program(),
+                agent.check(List.of(arguments)),
+                SWARM,
+                scratch);
     }
 
     private Path program() throws Exception {
@@ -150,7 +153,7 @@ final class CodingAgentTest {
     void aModelAmongTheArgumentsIsLookedForInTheSwarm(CodingAgent agent, String typed) throws Exception {
         String[] arguments = typed.split(" ", -1);
 
-        assertEquals("large", agent.check(List.of(arguments)));
+        assertEquals("large", agent.check(List.of(arguments)).model());
         assertFalse(command(agent, arguments).command().toString().contains("large"));
     }
 }

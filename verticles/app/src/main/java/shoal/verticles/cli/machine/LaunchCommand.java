@@ -58,9 +58,9 @@ public final class LaunchCommand implements Callable<Integer> {
                                 .map(CodingAgent::program)
                                 .collect(Collectors.joining(", ")) + "."));
         File program = find(agent);
-        String agentsChoice = agent.check(arguments);
+        CodingAgent.Checked checked = agent.check(arguments);
         SwarmModels swarm = SwarmModels.starting(environment, store);
-        AgentModel chosen = agentsChoice != null
+        AgentModel chosen = checked.model() instanceof String agentsChoice
                 ? AgentModel.load(
                         swarm, swarm.require(agentsChoice).path("name").asString())
                 : model != null
@@ -72,7 +72,7 @@ public final class LaunchCommand implements Callable<Integer> {
         Path scratch = Files.createTempDirectory(environment.temporaryDirectory(), "shoal-launch-");
         try {
             var endpoint = new SwarmEndpoint(swarm.page().base(), key, chosen.name(), chosen.context());
-            ProcessBuilder command = agent.command(environment, program.toPath(), arguments, endpoint, scratch);
+            ProcessBuilder command = agent.command(environment, program.toPath(), checked, endpoint, scratch);
             SwarmModels.note(
                     environment,
                     String.format(
