@@ -19,6 +19,9 @@ final class CrowdRun implements AutoCloseable {
     /** A server that answers nobody for so long, and mostly rests, has lost the other requests. */
     private static final Duration SILENCE = Duration.ofMinutes(2);
 
+    /** A server that answers nobody for so many silences in a row has lost them too, however busy it is. */
+    private static final int MOST_SILENCES = 15;
+
     /** @param slowestLookSeconds the longest wait for one of the pages that were asked for beside the crowd */
     record Result(double perSecond, double processorMillis, double slowestLookSeconds) {}
 
@@ -92,12 +95,14 @@ final class CrowdRun implements AutoCloseable {
     /** Waits for each client's last answer. */
     void drain() throws InterruptedException {
         isOver = true;
+        int silences = 0;
         while (present.getCount() > 0) {
             long left = present.getCount();
             Duration used = server.processorTime();
-            if (!present.await(SILENCE.toSeconds(), TimeUnit.SECONDS)
-                    && present.getCount() == left
-                    && server.processorTime().minus(used).compareTo(SILENCE.dividedBy(2)) < 0) {
+            if (present.await(SILENCE.toSeconds(), TimeUnit.SECONDS) || present.getCount() < left) {
+                silences = 0;
+            } else if (++silences == MOST_SILENCES
+                    || server.processorTime().minus(used).compareTo(SILENCE.dividedBy(2)) < 0) {
                 failures.addAll(Collections.nCopies((int) left, new HttpCrowd.Reply(0, "", "no answer came")));
                 return;
             }
