@@ -222,9 +222,9 @@ final class AnswerWriter {
                     .filter(event::hasNonNull)
                     .forEach(field -> last.set(field, event.get(field)));
             if (choice.hasNonNull("finish_reason")) {
-                String reason = choice.get("finish_reason").asString();
-                boolean looped = reason.equals("length") && detectors.stream().anyMatch(LoopDetector::wasCutOffInLoop);
-                setReason(looped ? LOOPED : reason);
+                String finish = choice.get("finish_reason").asString();
+                boolean looped = finish.equals("length") && detectors.stream().anyMatch(LoopDetector::wasCutOffInLoop);
+                setReason(looped ? LOOPED : finish);
             }
             if (hearsTokens || choice.isMissingNode() || isOver()) {
                 return;
