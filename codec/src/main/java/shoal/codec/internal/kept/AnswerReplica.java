@@ -256,11 +256,12 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
 
     /** A copy follows the writer with the highest term, and then the lowest id. Only that writer's failure ends it, since a rival may have failed for being cut off. */
     private boolean accepts(NodeId from, CopyMessage.Push push) {
+        if (from.equals(source)) {
+            // A writer's failure may overtake its abandoned question, which must not begin the answer again.
+            return transcript.isOver() ? push.term() > term : push.term() >= term;
+        }
         if (transcript.isOver() || transcript.question().path().isEmpty()) {
             return true;
-        }
-        if (from.equals(source)) {
-            return push.term() >= term;
         }
         return push.delta().end() == null
                 && (push.term() > term || push.term() == term && (source == null || from.compareTo(source) < 0));
@@ -297,9 +298,10 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
             case CopyReply.Stopped() -> stop(now);
             case CopyReply.Whole _, CopyReply.Unfinished _ when transcript.isWhole() -> {}
             case CopyReply.Whole whole -> overtaken(whole.copy(), now);
-            case CopyReply.Unfinished other when follower != null -> refusedBy(follower, other, now);
             case CopyReply.Unfinished other -> {
-                if (other.writes() || other.follows() || isStale && other.reach() > transcript.reach()) {
+                if (follower != null) {
+                    refusedBy(follower, other, now);
+                } else if (other.writes() || other.follows() || isStale && other.reach() > transcript.reach()) {
                     standBack(now);
                 }
             }

@@ -71,6 +71,19 @@ final class AnswerReplicaTest {
     }
 
     @Test
+    void aQuestionThatArrivesAfterItsRefusalIsNotAnswered() {
+        laptop.delayMillis = 2500;
+        desk.ask();
+        world.run(1);
+        laptop.delayMillis = 5;
+        desk.feed(new ReplicaInput.Ended(SimKeepers.FAILED));
+        world.run(60);
+
+        assertEquals(0, world.takeovers);
+        assertTrue(laptop.has(text -> SimKeepers.FAILED.equals(text.end())));
+    }
+
+    @Test
     void aStopReachesARival() {
         letBothWrite();
         desk.feed(new ReplicaInput.Stop());
