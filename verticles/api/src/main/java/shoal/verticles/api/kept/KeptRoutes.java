@@ -219,7 +219,7 @@ public final class KeptRoutes {
             add(id, user, Transcript.Question.NONE, AnswerOrigin.ANY, new ReplicaInput.Stop());
         }
         if (!models.pictures().isForwarded(request)) {
-            var _ = standbys.askAll(id + "/stop", user);
+            standbys.tellAll(id + "/stop", user);
         }
         Replies.write(request, 200, Replies.object());
     }

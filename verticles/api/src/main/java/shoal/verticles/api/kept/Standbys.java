@@ -1,6 +1,7 @@
 package shoal.verticles.api.kept;
 
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +51,14 @@ record Standbys(Peers peers, String cluster) {
         var ask = new Frame.DoorAsk("POST", KeptRoutes.PATH + path, "", user, ByteBuffer.wrap(body));
         return CoordinatorPages.ask(peers, machine, ask, givenUp, Frame.DoorAsk.MAX_BODY_BYTES)
                 .map(CopyReplies::read);
+    }
+
+    /** Nobody waits for the replies, so a message lasts as long as its connection. */
+    void tellAll(String path, String user) {
+        Future<Void> never = Promise.<Void>promise().future();
+        connected()
+                .onSuccess(
+                        all -> all.forEach(machine -> send(machine, path, user, new CopyMessage.Probe(false), never)));
     }
 
     /** Sends each a probe, and completes with the replies that come in time. */
