@@ -44,6 +44,7 @@ final class AnswerWriter {
     private static final String MOST_REPEATS = "/metadata/shoal_max_repeats";
 
     private static final String LOOPED = "repetition";
+    private static final List<String> SERVER_FAULTS = List.of("server_error", "service_unavailable");
 
     /** What all writers share. @param persons finds a user's person, if there is one */
     record Shared(
@@ -145,7 +146,7 @@ final class AnswerWriter {
         }
 
         void start() {
-            onEnd(_ -> span.end());
+            onEnd(failure -> endSpan(failure.orElse(null) instanceof ApiException refusal ? refusal.status() : 200));
             shared.bodies
                     .read(user(), Buffer.buffer(Frame.copy(transcript.question().body())))
                     .compose(body -> {
@@ -158,6 +159,17 @@ final class AnswerWriter {
                         return shared.completions.complete(this, body);
                     })
                     .onFailure(this::fail);
+        }
+
+        /** @param status that an HTTP client would have got, which is 200 for a stream that breaks */
+        private void endSpan(int status) {
+            span.set("http.route", route()).set("http.response.status_code", status);
+            if (status >= 500) {
+                span.fail(String.valueOf(status));
+            } else if (SERVER_FAULTS.contains(codeOf(last))) {
+                span.fail(codeOf(last));
+            }
+            span.end();
         }
 
         @Override
@@ -242,9 +254,6 @@ final class AnswerWriter {
         public void fail(Throwable failure) {
             ApiException why = Failures.explain(failure);
             shared.metrics.answered(why.status());
-            if (why.status() >= 500) {
-                span.fail(String.valueOf(why.status()));
-            }
             event(ErrorForm.OPENAI.write(why));
             end(why);
         }
@@ -263,7 +272,7 @@ final class AnswerWriter {
                 replica.accept(new ReplicaInput.Wrote(growth(Progress.NONE, rest)));
                 finish(last);
             } else if (isTakeover
-                    && List.of("", "server_error", "service_unavailable").contains(codeOf(last))
+                    && (codeOf(last).isEmpty() || SERVER_FAULTS.contains(codeOf(last)))
                     && ++retries <= MOST_RETRIES) {
                 retryTimer = shared.vertx.setTimer(RETRY_MILLIS, _ -> AnswerWriter.this.start());
             } else {
