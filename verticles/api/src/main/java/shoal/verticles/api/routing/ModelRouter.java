@@ -31,7 +31,6 @@ import tools.jackson.databind.node.ObjectNode;
  * outlive their coordinator. Any other request is handed on as it is. One event loop.
  */
 public final class ModelRouter {
-
     /** A request whose coordinator has changed on its way waits for the load again.  */
     private static final int MOST_ADMISSIONS = 3;
 

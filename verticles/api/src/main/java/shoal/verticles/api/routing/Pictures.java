@@ -202,7 +202,6 @@ public final class Pictures {
 
     /** Names the client for queues and caches: a person, or else the address that its request comes from. */
     public String user(RoutingContext request) {
-
         if (door.user(request.request()) instanceof String elsewhere) {
             return elsewhere;
         }

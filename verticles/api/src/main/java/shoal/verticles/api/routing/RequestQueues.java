@@ -28,16 +28,13 @@ public final class RequestQueues {
 
     private final Vertx vertx;
     private final Supplier<Profile.Coordinator> settings;
-
     private final Set<Promise<Void>> waiting = new HashSet<>();
     private final Map<Key, RequestQueue<Promise<Void>>> queues = new HashMap<>();
 
     /** @param settings are read whenever a queue has been empty */
     public RequestQueues(Vertx vertx, Supplier<Profile.Coordinator> settings, ApiMetrics metrics) {
-
         this.vertx = vertx;
         this.settings = settings;
-
         metrics.countWaiting(waiting::size);
     }
 
