@@ -2,6 +2,7 @@ package shoal.codec.pipeline;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -32,6 +33,10 @@ final class LoadedLayers {
     private final boolean keepsSpares;
     private final Map<Long, Transfer> transfers = new LinkedHashMap<>();
     private final StageLoads loads = new StageLoads();
+
+    /** Loads whose nodes were lost meanwhile. A node that was only cut off goes on with them. */
+    private final Set<Holding> unanswered = new LinkedHashSet<>();
+
     private @Nullable Holdings holdings;
 
     /** Whether nodes may hold layers that nothing needs. */
@@ -183,8 +188,15 @@ final class LoadedLayers {
         new LinkedHashMap<>(transfers).forEach((ticket, transfer) -> {
             Holding holding = transfer.holding();
             boolean computes = running.nodes.contains(holding.node());
-            boolean isInTheWay = transfer.purpose() == Purpose.STAGE
-                    || transfer.purpose() == Purpose.SPARE && (computes || !running.cut.contains(holding.layers()));
+            // A move leaves the spares of the serving route alone, unless it needs their machines.
+            boolean isInTheWay = running.moves
+                    ? transfer.purpose() == Purpose.SPARE
+                            && wanted.stream()
+                                    .anyMatch(stage -> stage.node().equals(holding.node())
+                                            && !holdings().holds(stage))
+                    : transfer.purpose() == Purpose.STAGE
+                            || transfer.purpose() == Purpose.SPARE
+                                    && (computes || !running.cut.contains(holding.layers()));
             if (isInTheWay && !wanted.contains(holding)) {
                 transfers.put(ticket, new Transfer(holding, Purpose.ABANDONED));
                 holdings().made(holding, true);
@@ -209,9 +221,19 @@ final class LoadedLayers {
     }
 
     private long begin(Holding holding, Purpose purpose) {
+        unanswered.remove(holding);
         long ticket = turn.nextTicket();
         transfers.put(ticket, new Transfer(holding, purpose));
         return ticket;
+    }
+
+    /** What a node holds, or may still be loading from before it was lost. */
+    List<Holding> occupying(NodeId node) {
+        return Stream.concat(
+                        roster.holdings(node).stream(),
+                        unanswered.stream().filter(each -> each.node().equals(node)))
+                .distinct()
+                .toList();
     }
 
     /** The tickets that a node has not answered yet. */
@@ -237,6 +259,9 @@ final class LoadedLayers {
             return false;
         }
         Holding holding = transfer.holding();
+        if (transfer.purpose() != Purpose.UNLOAD && failure != null && !roster.has(holding.node())) {
+            unanswered.add(holding);
+        }
         if (transfer.purpose() != Purpose.UNLOAD && failure == null && roster.has(holding.node())) {
             holdings().add(holding);
             roster.loaded(holding.node()).add(holding.layers());

@@ -108,11 +108,9 @@ record RouteLoading(
         if (routes.serving != null) {
             stay.addAll(Holdings.stagesOf(routes.serving));
         }
-        if (!running.moves) {
-            layers.abandonLoads(running, stay);
-        }
+        layers.abandonLoads(running, stay);
         for (NodeId node : new LinkedHashSet<>(running.nodes)) {
-            List<Holding> loaded = roster.holdings(node);
+            List<Holding> loaded = layers.occupying(node);
             long bytes = Stream.concat(
                             loaded.stream(),
                             stay.stream().filter(holding -> holding.node().equals(node)))
