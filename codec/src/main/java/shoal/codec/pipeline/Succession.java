@@ -412,7 +412,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         if (fence >= term) {
             raiseTerm(fence);
         }
-        if (isConfirmed(lastNanos) && holders().anyMatch(holder -> !holder.equals(self))) {
+        if (hasRival() && isConfirmed(lastNanos)) {
             Contender strongest = witnesses.values().stream()
                     .flatMap(witness -> Stream.ofNullable(contender(witness)))
                     .min(Contender.STRONGEST)
@@ -433,13 +433,22 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     }
 
     private int fence(Predicate<Witness> counts) {
-        return witnesses.values().stream()
-                .filter(counts)
-                .mapToInt(witness -> witness.lease() == null
-                        ? 0
-                        : Math.min(MAX_TERM - 1, witness.lease().fence()))
-                .max()
-                .orElse(0);
+        int fence = 0;
+        for (Witness witness : witnesses.values()) {
+            if (witness.lease() instanceof Frame.Lease lease && lease.fence() > fence && counts.test(witness)) {
+                fence = lease.fence();
+            }
+        }
+        return Math.min(MAX_TERM - 1, fence);
+    }
+
+    private boolean hasRival() {
+        for (Witness witness : witnesses.values()) {
+            if (holder(witness) instanceof NodeId holder && !holder.equals(self)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private void rest() {
