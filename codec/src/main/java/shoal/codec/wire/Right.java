@@ -30,7 +30,8 @@ public enum Right {
             case DHT, PIECES, EXPERTS, MODELS, PUSH, WORK -> FILES;
             case PREFILL, GENERATE, DOOR, WAKE -> ASK;
             case STAGE, COMMAND, GROUP -> COMPUTE;
-            case PREFIX, WATCH, JOURNAL, PICTURE, REACH, AUDIT -> COORDINATE;
+            case PREFIX -> COMPUTE; // A node takes the pages that are offered to it. All else is for coordinators.
+            case WATCH, JOURNAL, PICTURE, REACH, AUDIT -> COORDINATE;
         };
     }
 

@@ -140,7 +140,7 @@ final class AgentStoryTest {
         JsonNode expected = answer(testbed.on("alone").up(model).awaitLine("ready on "), 1500)
                 .path("choices");
         testbed.on("laptop")
-                .join(desk.up(model, "--set=coordinator.groups=always").invitation());
+                .join(desk.up(model, "--set=coordinator.groups=always").invitation("--no-standby"));
         desk.awaitLog("stands by for layers").awaitOutput("helping", "status");
         assertEquals(expected, answer(desk, 1500).path("choices"));
         assertTrue(desk.machine().output().contains("is read together"), desk::said);
