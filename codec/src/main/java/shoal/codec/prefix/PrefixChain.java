@@ -42,8 +42,10 @@ public record PrefixChain<F>(
                                 .filter(chain -> chain.positions >= first && chain.layers.contains(header.layers()))
                                 .map(PrefixChain::links)
                                 .findFirst();
-                before.ifPresent(links ->
-                        chains.add(continued(links, new Link<>(file.getKey(), first), header, prompt.from(first))));
+                int end = Math.min(
+                        prompt.hashes().size(), page + header.pages().hashes().size());
+                var own = new PageHashes(prompt.hashes().subList(page, end));
+                before.ifPresent(links -> chains.add(continued(links, new Link<>(file.getKey(), first), header, own)));
             }
         }
         return chains;
