@@ -142,7 +142,7 @@ class HouseTest {
         may("verticles.launcher", "bridge.model", "verticles.membership");
         may("verticles.cli.model", "verticles.order");
         may("verticles.bus", "bridge.prefix");
-        may("verticles.inferencestage", "bridge.prefix");
+        may("verticles.inferencestage", "bridge.prefix", "codec.prefix");
         may("verticles.coordinator", "codec.prefix");
 
         may("verticles.torrent.webrtc", "codec.prefix", "codec.wire", "verticles.peer");
@@ -285,7 +285,7 @@ class HouseTest {
         may("codec.tracker", "codec.base", "codec.metainfo");
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
         may("codec.swarm.world", "codec.metainfo", "codec.swarm");
-        may("codec.pipeline", "codec.base", "codec.wire");
+        may("codec.pipeline", "codec.base", "codec.prefix", "codec.wire");
         for (String user : List.of("codec.serving", "codec.serving.world")) {
             may(
                     user,

@@ -1,6 +1,7 @@
 package shoal.codec.pipeline;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -8,6 +9,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
@@ -24,6 +26,7 @@ final class AdmittedSequences {
     private final int maxKept;
     final FairQueue queue = new FairQueue();
     final PagePool pool = new PagePool();
+    final AwaitedPages connector = new AwaitedPages(this);
     private final PrefixIndex index = new PrefixIndex();
 
     /** The running sequences, in order of admission. */
@@ -49,6 +52,15 @@ final class AdmittedSequences {
         return active;
     }
 
+    /** How many running sequences only wait for the pages of another. */
+    int followers() {
+        int count = 0;
+        for (Sequence sequence : active) {
+            count += sequence.leader == null ? 0 : 1;
+        }
+        return count;
+    }
+
     int kept() {
         return kept.size();
     }
@@ -60,6 +72,7 @@ final class AdmittedSequences {
 
     /** Admits the waiting sequences that fit. */
     void admit() {
+        requeueFollowers();
         if (isOvercommitted()) {
             return;
         }
@@ -73,8 +86,10 @@ final class AdmittedSequences {
             }
             PrefixIndex.Match match = index.find(next, pool.hasStates());
             int common = pool.hasStates() ? index.commonPrefix(next) : 0;
-            Sequence parent = match == null ? null : match.parent();
-            int shared = match == null ? 0 : match.positions() / PagePool.PAGE_POSITIONS;
+            int cached = match == null ? 0 : match.positions();
+            Leader leader = Leader.of(next, cached, this);
+            Sequence parent = match == null || leader != null ? null : match.parent();
+            int shared = (leader == null ? cached : leader.positions()) / PagePool.PAGE_POSITIONS;
             int growth = Math.min(GROWTH, next.request.maxTokens() - next.generated());
             int needed =
                     Math.clamp(pool.capacity(), PagePool.pagesOf(next.size()), PagePool.pagesOf(next.size() + growth))
@@ -93,19 +108,92 @@ final class AdmittedSequences {
             }
             queue.begin(next);
             pool.charge(next, leastStates());
-            if (parent != null && match != null) {
-                begin(next, parent, match.positions());
+            if (leader != null) {
+                next.leader = leader;
+                pool.share(leader.sequence().pages, shared, next.pages);
+                leader.sequence().snapshots.await(leader.positions());
+            } else if (parent != null) {
+                begin(next, parent, cached);
                 if (pool.free() < needed) {
                     retire(parent);
                 }
             }
             pool.grow(next.pages, next.size());
-            if (pool.hasStates()) {
-                next.snapshots.aim(
-                        next.toArray(), next.request.promptSize(), next.request.endTokens(), next.computed, common);
-            }
+            aimSnapshots(next, common);
             next.active = true;
             active.add(next);
+            if (leader == null) {
+                connector.consider(next);
+            }
+        }
+    }
+
+    private void aimSnapshots(Sequence sequence, int common) {
+        if (pool.hasStates()) {
+            sequence.snapshots.aim(
+                    sequence.toArray(),
+                    sequence.request.promptSize(),
+                    sequence.request.endTokens(),
+                    sequence.computed,
+                    common);
+        }
+    }
+
+    /** Returns the followers that have nothing more to wait for to the head of the queue, in their order. */
+    private void requeueFollowers() {
+        for (Sequence sequence : active) {
+            sequence.putBack |= sequence.leader != null && !sequence.leader.isAtWork();
+        }
+        for (int i = active.size() - 1; i >= 0; i--) {
+            if (active.get(i).leader != null) {
+                settle(active.get(i));
+            }
+        }
+    }
+
+    /** Gives a sequence pages of its own for those of its parent. Returns false if they do not fit. */
+    boolean unshare(Sequence sequence) {
+        if (!(sequence.parent instanceof Sequence parent)) {
+            return true;
+        }
+        List<PagePool.Page> first = sequence.pages.subList(0, PagePool.pagesOf(sequence.computed));
+        if (!makeRoom(PagePool.shared(first), 0, parent) && kept.contains(parent) && parent.children == 1) {
+            retire(parent);
+        }
+        if (pool.free() < PagePool.shared(first)) {
+            return false;
+        }
+        pool.unshare(first);
+        if (parent.pages.isEmpty()) { // The stages have no room for both.
+            startAt(sequence, 0);
+        }
+        return true;
+    }
+
+    /** The stages hold these positions of a sequence that has not begun. */
+    void restored(Sequence sequence, int positions) {
+        startAt(sequence, positions);
+        index.note(sequence);
+    }
+
+    private void startAt(Sequence sequence, int positions) {
+        detach(sequence);
+        reused += positions - sequence.cached;
+        sequence.cached = positions;
+        sequence.computed = positions;
+        sequence.dispatched = positions;
+        if (pool.hasStates()) {
+            sequence.snapshots.hold(positions == 0 ? List.of() : List.of(positions));
+            sequence.listedSnapshots = 1;
+            aimSnapshots(sequence, index.commonPrefix(sequence));
+        }
+    }
+
+    void releaseUnlessHeld(long session) {
+        if (Stream.of(active, ending, kept.all())
+                .flatMap(Collection::stream)
+                .noneMatch(sequence -> sequence.id() == session && sequence.leader == null)) {
+            released.add(session);
         }
     }
 
@@ -126,6 +214,7 @@ final class AdmittedSequences {
         victim.putBack = true;
         settle(victim);
         awaitsRoom = victim.active ? next : null;
+        requeueFollowers();
         return true;
     }
 
@@ -149,15 +238,10 @@ final class AdmittedSequences {
                 session, tokens, tokens.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, ""));
         sequence.scope = scope;
         pool.grow(sequence.pages, tokens.size());
-        sequence.computed = tokens.size();
-        sequence.dispatched = tokens.size();
+        sequence.cached = tokens.size();
         sequence.over = true;
         sequence.whole = true;
-        if (pool.hasStates()) {
-            sequence.snapshots.hold(List.of(tokens.size()));
-            sequence.listedSnapshots = 1;
-        }
-        index.note(sequence);
+        restored(sequence, tokens.size());
         keepOrRelease(sequence);
     }
 
@@ -347,7 +431,12 @@ final class AdmittedSequences {
 
     private void keepOrRelease(Sequence sequence) {
         boolean resumable = !pool.hasStates() || sequence.snapshots.resumePoint(sequence.computed) > 0;
-        if (!sequence.whole || !resumable || !index.has(sequence) || !sequence.isRefilled() || maxKept == 0) {
+        if (!sequence.whole
+                || sequence.isForgotten
+                || !resumable
+                || !index.has(sequence)
+                || !sequence.isRefilled()
+                || maxKept == 0) {
             release(sequence);
             return;
         }
@@ -366,7 +455,9 @@ final class AdmittedSequences {
         index.forget(sequence);
         pool.release(sequence.pages);
         pool.charge(sequence, 0);
-        released.add(sequence.id());
+        if (sequence.leader == null) { // The stages know nothing of a follower.
+            released.add(sequence.id());
+        }
     }
 
     /** Releases the parent, once the child has forked from it or never will. */
@@ -411,7 +502,7 @@ final class AdmittedSequences {
         return index.divergence(wanted);
     }
 
-    /** Restarts the sequence from position 0, in its own pages. */
+    /** Restarts the sequence from position 0, in its own pages. A long one is admitted again, since its beginning may be had elsewhere. */
     void recompute(Sequence sequence) {
         if (!sequence.active) {
             return; // It was preempted meanwhile.
@@ -420,7 +511,7 @@ final class AdmittedSequences {
         index.forget(sequence);
         pool.release(sequence.pages);
         sequence.forget();
-        if (!pool.grow(sequence.pages, sequence.size())) {
+        if (sequence.size() > KvPlanner.LEAST_GAIN || !pool.grow(sequence.pages, sequence.size())) {
             sequence.putBack = true;
             settle(sequence);
         }
@@ -428,16 +519,17 @@ final class AdmittedSequences {
 
     /** Handles the loss of the pipeline: nothing is in flight any more, and the prefix cache is gone. */
     void interrupt() {
-        for (Sequence sequence : List.copyOf(active)) {
+        for (Sequence sequence : List.copyOf(active).reversed()) {
             sequence.inFlight = 0;
             sequence.asideUntilNanos = 0;
             sequence.setBack = false;
             sequence.yields = false;
             sequence.lastChunk = null;
             sequence.ahead.interrupt();
-            if (sequence.parent != null) {
+            if (sequence.parent != null || sequence.awaited != null && sequence.isRefilled()) {
                 recompute(sequence);
             }
+            sequence.awaited = null;
             if (pool.hasStates()) {
                 sequence.rewind();
             }
@@ -458,16 +550,18 @@ final class AdmittedSequences {
         }
     }
 
-    /** Drops the prefix cache, so that no sequence forks from one that has already finished. */
-    void dropKept() {
-        for (Sequence sequence : ending) {
+    /** Drops these finished sequences, so that no other forks from them. */
+    void dropKept(Predicate<Sequence> which) {
+        for (Sequence sequence : kept.all()) {
+            if (which.test(sequence)) {
+                kept.remove(sequence);
+                ending.add(sequence);
+            }
+        }
+        for (Sequence sequence : ending.stream().filter(which).toList()) {
             sequence.whole = false;
             index.forget(sequence);
-        }
-        kept.all().forEach(index::forget);
-        boolean more = true;
-        while (more) {
-            more = evict(null);
+            settle(sequence);
         }
     }
 

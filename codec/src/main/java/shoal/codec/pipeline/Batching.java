@@ -377,7 +377,7 @@ final class Batching {
     /** Returns the chunk size while no sequence decodes. */
     private int alone(Sequence prompt) {
         boolean mayBeLong = mayGrow.getAsBoolean()
-                && admitted.active().size() == 1
+                && admitted.active().size() == admitted.followers() + 1
                 && admitted.queue.size() == 0
                 && prompt.scores.areComplete();
         // Several stages work side by side only on several chunks.

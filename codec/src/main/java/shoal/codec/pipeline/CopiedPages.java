@@ -1,6 +1,7 @@
 package shoal.codec.pipeline;
 
 import java.util.Map;
+import shoal.codec.internal.prefix.KvPlanner;
 
 /**
  * Keys and values that a stage which takes over was sent before, by the one that is lost.
@@ -21,7 +22,7 @@ public record CopiedPages(Map<Long, Integer> positions, long nanosPerPosition) {
      */
     int worthTaking(long session, CostModel cost) {
         int held = positions.getOrDefault(session, 0) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
-        boolean slower = cost.isKnown() && nanosPerPosition > 1000 * cost.perTokenMicros();
+        boolean slower = cost.isKnown() && !KvPlanner.copyingPays(nanosPerPosition, 1000 * cost.perTokenMicros());
         return slower ? 0 : held;
     }
 }

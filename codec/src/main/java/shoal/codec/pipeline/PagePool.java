@@ -103,6 +103,20 @@ final class PagePool {
         return pages.size() - first;
     }
 
+    /** How many of these pages other sequences hold too. */
+    static int shared(List<Page> pages) {
+        return (int) pages.stream().filter(page -> page.holders > 1).count();
+    }
+
+    /** Replaces the shared pages by new ones, whether or not they fit. */
+    void unshare(List<Page> pages) {
+        used += shared(pages);
+        pages.replaceAll(page -> {
+            page.holders--;
+            return new Page();
+        });
+    }
+
     /** Holds these no longer. */
     void release(List<Page> pages) {
         for (Page page : pages) {

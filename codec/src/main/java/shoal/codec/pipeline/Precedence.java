@@ -42,9 +42,10 @@ final class Precedence {
             sequence.yields =
                     admitted.awaitsRoom() instanceof Sequence next && admitted.queue.crowds(sequence.user, next.user);
             for (Granted each : granted.values()) {
-                // Nobody is paused for a prompt that waits for its experts.
+                // Nobody is paused for a prompt that waits for its experts or pages.
                 sequence.yields |= each.prompt().asideUntilNanos == 0
                         && !each.prompt().putBack
+                        && !each.prompt().awaitsPages()
                         && admitted.queue.crowds(sequence.user, each.prompt().user);
             }
         }

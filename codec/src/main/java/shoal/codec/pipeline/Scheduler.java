@@ -8,7 +8,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -23,6 +22,7 @@ import shoal.codec.base.TimeLeft;
 import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
 import shoal.codec.internal.Internal;
+import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -297,7 +297,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
          *
          * @param tokens whole pages; none if the restore failed, so that the stages which have the session drop it
          * @param user whose request it was restored for
+         * @deprecated The engine restores a prefix into the waiting request's own pages.
          */
+        @Deprecated
         record Restored(Epoch epoch, long session, List<Integer> tokens, String user) implements Input {
             public Restored(Epoch epoch, long session, List<Integer> tokens) {
                 this(epoch, session, tokens, "");
@@ -310,7 +312,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         /** The prefix cache must leave room for so many positions. */
         record MakeRoom(int positions) implements Input {}
 
-        /** A sequence leaves without a word, to be submitted again {@link #asItStands}. */
+        /**
+         * A sequence leaves without a word, to be submitted again {@link #asItStands}.
+         *
+         * @deprecated A sequence waits for its pages inside the scheduler.
+         */
+        @Deprecated
         record Withdraw(long session) implements Input {}
 
         record Tick() implements Input {}
@@ -466,19 +473,29 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         batching.growIf(mayPay);
     }
 
-    /** The session of the only generation; 0 if there are none or several. */
+    /**
+     * The entrance for pages from other stages and from disks.
+     *
+     * @hidden
+     */
+    @Internal
+    public KvConnector connector() {
+        return admitted.connector;
+    }
+
+    /** The session of the only generation, apart from those that wait for its pages; 0 if there are none or several. */
     public long loneSession() {
-        return sequences.size() == 1 ? sequences.keySet().iterator().next() : 0;
+        if (admitted.active().isEmpty()) {
+            return sequences.size() == 1 ? sequences.keySet().iterator().next() : 0;
+        }
+        return sequences.size() == admitted.followers() + 1 && admitted.active().getFirst().leader == null
+                ? admitted.active().getFirst().id()
+                : 0;
     }
 
     /** Null unless the stages are reading this session's prompt. */
     public @Nullable Prompt prompt(long session) {
-        return state == State.RUNNING
-                        && sequences.get(session) instanceof Sequence it
-                        && it.active
-                        && !it.putBack
-                        && it.isRefilled()
-                        && !it.hasAnswered()
+        return state == State.RUNNING && sequences.get(session) instanceof Sequence it && it.isInPrefill()
                 ? new Prompt(
                         it.request,
                         it.computed,
@@ -634,7 +651,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             case Input.TakeOver(Request request, boolean transcribed) -> submit(request, transcribed, true, nowNanos);
             case Input.Advanced() -> advanced(nowNanos);
             case Input.Computing() -> computing(nowNanos);
-            case Input.DropKept() -> admitted.dropKept();
+            case Input.DropKept() -> admitted.dropKept(_ -> true);
             case Input.Ready ready -> ready(ready, nowNanos);
             case Input.Lost(String message) -> lost(message, nowNanos);
             case Input.Done(Frame.TokensSampled result) -> done(result, nowNanos);
@@ -672,11 +689,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                         state != State.DOWN && restored.epoch().equals(epoch) ? restored.tokens() : List.of(),
                         scopes.apply(restored.user()));
             case Input.ReadElsewhere(long session, int from, int to) -> {
-                if (prompt(session) instanceof Prompt paused && paused.isAtRest() && paused.computed() == from) {
-                    admitted.skip(Objects.requireNonNull(sequences.get(session)), to);
+                if (state == State.RUNNING) {
+                    admitted.connector.appended(session, from, to);
                 }
             }
-            case Input.MakeRoom(int positions) -> admitted.makeRoom(PagePool.pagesOf(positions));
+            case Input.MakeRoom(int positions) -> admitted.connector.makeRoom(positions);
             case Input.Withdraw(long session) -> {
                 if (sequences.get(session) instanceof Sequence sequence) {
                     end(sequence);
@@ -832,6 +849,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         epoch = ready.epoch();
         stages = ready.stages();
         batching.setStages(stages, ready.traits());
+        admitted.connector.setStages(stages);
         load.reset(stages, fresh);
         cost.forgetLinks();
         traits = ready.traits();
@@ -863,10 +881,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         framing.canary(canary, settings.canaryToken(), ready.epoch(), stages, effects);
     }
 
-    /** Plans how each sequence is restored on the fresh stages: by replay, or by recomputing from the first token. */
+    /** Plans how each sequence is restored on the fresh stages: from KV backups or disks, by replay, or from its first token. */
     private void takeOver(SortedSet<Integer> fresh, Map<Integer, CopiedPages> copies) {
         List<Group> groups = Group.of(fresh);
-        for (Sequence sequence : List.copyOf(admitted.active())) {
+        for (Sequence sequence : List.copyOf(admitted.active()).reversed()) {
             if (sequence.computed == 0) {
                 continue;
             }
@@ -876,8 +894,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                         stage, sent == null ? 0 : sent.worthTaking(sequence.id(), cost), admitted.pool.hasState(stage));
             }
             sequence.refill(Group.join(sequence.refill, groups));
-            if (fresh.size() == stages && sequence.fromCopies() == 0) {
-                admitted.recompute(sequence);
+            if (!sequence.isRefilled()) {
+                admitted.connector.consider(sequence);
             }
         }
     }
@@ -1150,6 +1168,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (++sequence.recoveries > sequence.request.maxRecoveries()) {
             fail(sequence, code, message);
         } else {
+            sequence.wasRetried = true;
             admitted.recompute(sequence);
         }
     }

@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.draft.Draft;
+import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.wire.SamplingState;
 
 /**
@@ -77,6 +78,18 @@ final class Sequence {
 
     /** The number of sequences that are about to fork from it. */
     int children;
+
+    /** Null unless it waits for pages that another sequence is computing. */
+    @Nullable Leader leader;
+
+    /** Null unless it waits for pages from the nodes' disks. */
+    KvConnector.@Nullable Wait awaited;
+
+    /** Whether a stage has lacked its pages once. Restoring them again could fail in the same way. */
+    boolean wasRetried;
+
+    /** Whether its user's cache was cleared while it ran. */
+    boolean isForgotten;
 
     boolean active;
 
@@ -268,7 +281,15 @@ final class Sequence {
     }
 
     boolean mayGoOut() {
-        return asideUntilNanos == 0 && !setBack && !yields;
+        return asideUntilNanos == 0 && !setBack && !yields && !awaitsPages();
+    }
+
+    boolean awaitsPages() {
+        return leader != null || awaited != null;
+    }
+
+    boolean isInPrefill() {
+        return active && !putBack && isRefilled() && !hasAnswered() && !awaitsPages();
     }
 
     boolean isRefilled() {
@@ -328,6 +349,8 @@ final class Sequence {
 
     /** Resets the sequence after the stages have dropped it. */
     void forget() {
+        leader = null;
+        awaited = null;
         lastChunk = null;
         ahead.drop();
         snapshots.hold(List.of());

@@ -35,7 +35,12 @@ final class SliceSnapshots {
         int end = slice.end() - slice.drafted().size();
         var lasting = new LinkedHashSet<Integer>();
         if (sequence.children > 0) { // They count on these until they have forked.
-            plan.upTo(sequence.computed).stream()
+            int forked = admitted.active().stream()
+                    .filter(child -> child.parent == sequence)
+                    .mapToInt(child -> child.cached)
+                    .max()
+                    .orElse(0);
+            plan.upTo(Math.min(forked, sequence.computed)).stream()
                     .filter(length -> length % PagePool.PAGE_POSITIONS == 0)
                     .limit(SnapshotPlan.MOST)
                     .forEach(lasting::add);

@@ -39,8 +39,15 @@ public final class SnapshotPlan {
 
     private static final int LEAST_RUNG = 64;
 
+    /** More would displace the checkpoints. */
+    private static final int MOST_AWAITED = 3;
+
     private final TreeSet<Integer> held = new TreeSet<>();
     private final List<Integer> landmarks = new ArrayList<>();
+
+    /** Where other sequences wait to fork, the latest wish first. */
+    private final List<Integer> awaited = new ArrayList<>();
+
     private int promptEnd;
 
     /**
@@ -87,6 +94,7 @@ public final class SnapshotPlan {
         // A stage that never gets this slice still stands at its start, so the old recovery point can go at once.
         wishes.add(first == confirmed && first % PAGE == 0 ? first : resumePoint(confirmed));
         wishes.add(promptEnd);
+        wishes.addAll(awaited);
         wishes.add(nextCheckpoint(first, confirmed));
         wishes.add(floor(size, CHECKPOINT));
         wishes.add(latest(confirmed, CHECKPOINT));
@@ -123,7 +131,19 @@ public final class SnapshotPlan {
 
     /** The lengths that {@link #aim} has found, the most useful first. */
     List<Integer> landmarks() {
-        return Stream.concat(Stream.of(promptEnd), landmarks.stream()).toList();
+        return Stream.of(List.of(promptEnd), awaited, landmarks)
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    /** Another sequence waits to fork at this length. */
+    void await(int length) {
+        if (!awaited.contains(length)) {
+            awaited.addFirst(length);
+        }
+        if (awaited.size() > MOST_AWAITED) {
+            awaited.removeLast();
+        }
     }
 
     boolean has(int length) {

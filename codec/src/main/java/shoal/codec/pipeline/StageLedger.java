@@ -104,7 +104,7 @@ public final class StageLedger {
         known.confirmed = positions;
     }
 
-    /** The stage holds a kept prefix, which no micro-batch will touch. So any release drops it. */
+    /** The stage holds a kept prefix, which any release drops until a micro-batch continues it. */
     public void restored(long session, int positions) {
         Held known = held.computeIfAbsent(session, _ -> new Held());
         known.length = positions;
@@ -127,6 +127,7 @@ public final class StageLedger {
             known.length = slice.end();
             known.confirmed = slice.firstPosition() - slice.unverified();
             known.computedAny = true;
+            known.restored = false;
             known.lastNumber = head.number();
         }
     }

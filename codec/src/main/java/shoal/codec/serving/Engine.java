@@ -22,6 +22,11 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.internal.Internal;
+import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.serving.EffectMover;
+import shoal.codec.internal.serving.KvMover;
+import shoal.codec.internal.serving.KvNetwork;
+import shoal.codec.internal.serving.KvTransfers;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Drafting;
 import shoal.codec.pipeline.EmbeddingQueue;
@@ -42,7 +47,7 @@ import shoal.codec.wire.Slice;
  * The whole life of every request for one model. One table holds the requests, each with one {@link RequestState.Status}:
  *
  * <pre>
- *   AWAITING_IMAGES → AWAITING_AUDIT → RESTORING_PREFIX → QUEUED → RUNNING → CHECKING → REPLICATING → DONE
+ *   AWAITING_IMAGES → AWAITING_AUDIT → QUEUED → RESTORING_PREFIX → RUNNING → CHECKING → REPLICATING → DONE
  *                           ↑──────────────────── redo ───────────────┴─────────┘
  * </pre>
  *
@@ -62,11 +67,8 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     /** How long stages may take to accept their tasks, counted from the last word of one that its node is at work. */
     private static final Duration JOINING = Duration.ofSeconds(30);
 
-    /** A prompt goes to the disks at this interval, so that the loss of its stage and coordinator costs only the rest. */
-    private static final long KEEP_NANOS = Duration.ofSeconds(20).toNanos();
-
-    /** After a move, fewer tokens are replayed rather than restored from the disks. */
-    private static final int LEAST_RESTORED = 1024;
+    /** Layers do not move for speed alone while a prompt of this length is read. */
+    private static final int LONG_PROMPT = 1024;
 
     private final long number;
     private final EngineSettings settings;
@@ -76,7 +78,8 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private final Scheduler scheduler;
     private final Nested<Scheduler.Input, Scheduler.Effect> scheduling;
     private final @Nullable Nested<EmbeddingQueue.Input, EmbeddingQueue.Effect> embedding;
-    private final PrefixRestores prefixes;
+    private final KvMover mover;
+    private final KvCache cache;
     private final SharedPrefill sharing;
     private final Replication replication;
     private final AuditTrail.Course audited = new Audited();
@@ -135,8 +138,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         scheduling = new Nested<>(scheduler, clock, this::carryOut);
         EmbeddingQueue.Settings embeds = settings.embedding();
         embedding = embeds == null ? null : new Nested<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
-        prefixes = new PrefixRestores(number, stages, scheduler, world, effects::add, this::enqueue);
-        sharing = new SharedPrefill(number, stages, scheduler, world, scheduling::feed, effects::add);
+        mover = world.openKvNetwork() instanceof KvNetwork network
+                ? new KvTransfers(network, settings, world, effects::add, clock)
+                : new EffectMover(effects::add, clock);
+        var host = new CacheHost();
+        cache = new KvCache(number, stages, scheduler, mover, bySession, clock, host);
+        sharing = new SharedPrefill(number, stages, scheduler, world, mover, host::schedule, clock, effects::add);
         replication = new Replication(
                 journal,
                 clock,
@@ -179,7 +186,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     boolean readsLongPrompt() {
-        return prompts().stream().anyMatch(prompt -> prompt.tokens() >= LEAST_RESTORED);
+        return prompts().stream().anyMatch(prompt -> prompt.tokens() >= LONG_PROMPT);
     }
 
     private String hindrance(RequestState row, Set<NodeId> readers) {
@@ -283,6 +290,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         if (closed) {
             return effects;
         }
+        for (Predicate<String> scopes : forgotten) {
+            sharing.close();
+            cache.forget(scopes);
+            scheduler.connector().forget(scopes);
+        }
+        forgotten.clear();
         switch (input) {
             case EngineInput.Addressed ofSections
             when ofSections.engine() == sharing.number() -> sharing.hear(ofSections, now);
@@ -307,7 +320,10 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                     trouble(stages.pipeline().epoch(), why);
                 }
             }
-            case EngineInput.Went(NodeId node) -> sharing.lost(node, now);
+            case EngineInput.Went(NodeId node) -> {
+                sharing.lost(node, now);
+                mover.lost(node);
+            }
             case EngineInput.Unsent(long _, Frame frame, String message) -> unsent(frame, message);
             case EngineInput.Spares(var spares) -> {
                 if (!settings.auditing().all()
@@ -316,13 +332,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 }
             }
             case EngineInput.Drafted(long _, Scheduler.Input.Proposed guesses) -> scheduling.feed(guesses);
-            case EngineInput.Restored result -> {
-                if (result.foreign()) {
-                    memory = memory.inexact();
-                    replication.placed(stages.pipeline(), memory);
-                }
-                prefixes.restored(result, scheduling::feed);
-            }
+            case EngineInput.Restored _ -> {} // The mover takes it.
             case EngineInput.HelpersChanged() -> reviewMemory();
             case EngineInput.DropCache() -> scheduling.feed(new Scheduler.Input.DropKept());
             case EngineInput.PurgePrefixes() -> purgePrefixes();
@@ -337,16 +347,14 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             case EngineInput.Close(ErrorCode code, String message) -> close(code, message);
             case EngineInput.Tick() -> tick();
         }
-        for (Predicate<String> scopes : forgotten) {
-            requests.values().forEach(row -> row.keepsPrefix &= !scopes.test(Users.scope(row.request.user())));
-            scheduling.feed(new Scheduler.Input.DropKept());
+        if (closed) {
+            mover.advance(input);
+            return effects;
         }
-        forgotten.clear();
-        prefixes.advance(now);
-        if (!closed) {
-            sharing.advance(this::mayShare, now);
-            followPrompts();
-        }
+        cache.advance(input);
+        sharing.advance(this::mayShare, now);
+        followPrompts();
+        cache.advance(new EngineInput.Tick()); // The two above may have admitted a sequence, or queued a mirror.
         return effects;
     }
 
@@ -363,11 +371,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             if (scheduler.prompt(session) instanceof Scheduler.Prompt prompt
                     && bySession.get(session) instanceof RequestState row) {
                 row.pace.reached(prompt.computed(), sharing.readersOf(row.session), nowNanos);
-                if (row.keepsPrefix
-                        && prompt.computed() - row.onDisk >= PrefixRestores.LEAST_GAIN
-                        && nowNanos - row.keptNanos >= KEEP_NANOS) {
-                    keep(row, Math.min(prompt.computed(), row.request.prompt().size()));
-                }
+                cache.reached(row, prompt.computed());
             }
         }
     }
@@ -389,7 +393,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 Math.min(scheduling.deadlineNanos(), embedding == null ? Long.MAX_VALUE : embedding.deadlineNanos()),
                 Math.min(
                         Math.min(joinsUntilNanos, sharing.deadlineNanos()),
-                        Math.min(prefixes.deadlineNanos(), replication.deadlineNanos())));
+                        Math.min(cache.deadlineNanos(), replication.deadlineNanos())));
     }
 
     private void tick() {
@@ -504,29 +508,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 request.images());
         row.session = session;
         bySession.put(session, row);
-        boolean usesDisks = row.has(RequestFeature.DISK_PREFIXES);
-        row.keepsPrefix =
-                usesDisks && sequence.promptSize() > Math.max(PrefixRestores.LEAST_GAIN, settings.prefixMinTokens());
+        row.keepsPrefix = row.has(RequestFeature.DISK_PREFIXES)
+                && sequence.promptSize() > Math.max(KvPlanner.LEAST_GAIN, settings.prefixMinTokens());
+        row.status = Status.QUEUED;
         tell(row.id(), new RequestEvent.Queued(session));
-        // A request that waits for the disks is accepted, so one that is too long goes to its refusal at once.
-        boolean mayRun = mayWaitForRoom(row) || positions(row) <= scheduler.room();
-        if (usesDisks && mayRun && prefixes.hold(sequence, nowNanos)) {
-            row.status = Status.RESTORING_PREFIX;
-        } else {
-            enqueue(sequence);
-        }
-        accept(row);
-    }
-
-    private void enqueue(Scheduler.Request sequence) {
-        RequestState row = Objects.requireNonNull(bySession.get(sequence.session()));
-        boolean mayWait = mayWaitForRoom(row);
-        row.status = row.status == Status.RUNNING ? Status.RUNNING : Status.QUEUED;
-        row.onDisk = row.has(RequestFeature.DISK_PREFIXES) ? scheduler.cachedFor(sequence) : 0;
-        row.keptNanos = nowNanos;
-        sharing.expect(sequence);
         boolean transcribed = !row.has(RequestFeature.KV_REPLICAS);
-        if (mayWait) {
+        if (mayWaitForRoom(row)) {
             scheduling.feed(new Scheduler.Input.TakeOver(sequence, transcribed));
         } else {
             scheduling.feed(
@@ -534,14 +521,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                             ? new Scheduler.Input.SubmitTranscribed(sequence)
                             : new Scheduler.Input.Submit(sequence));
         }
+        accept(row);
     }
 
     /** Whether stages with more room have had the request, or could be placed for it. */
     private boolean mayWaitForRoom(RequestState row) {
-        return row.recoveries > 0
-                || row.wasMoved
-                || row.status == Status.RESTORING_PREFIX
-                || positions(row) <= world.longestContext();
+        return row.recoveries > 0 || positions(row) <= world.longestContext();
     }
 
     private static long positions(RequestState row) {
@@ -558,26 +543,30 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     /** The stages have computed the request as far as its next token, or its end. */
     private void computed(RequestState row) {
         row.provenance = row.provenance.then(memory);
-        if (row.keepsPrefix) {
-            keep(row, row.request.prompt().size());
-        }
-        row.keepsPrefix = false;
+        cache.answered(row);
     }
 
-    /** Each stage writes as much of the prompt as it has. Nothing checks what inexact helpers compute, so that stays in memory. */
-    private void keep(RequestState row, int tokens) {
-        if (!wasHelped) {
-            row.onDisk = tokens;
-            row.keptNanos = nowNanos;
-            effects.add(new EngineEffect.KeepPrefix(
-                    new EngineEffect.Prefix(
-                            number,
-                            stages.pipeline(),
-                            memory.exact() ? stages.order() : Provenance.ANY_INEXACT,
-                            row.request.prompt(),
-                            row.session,
-                            Users.scope(row.request.user())),
-                    stages.mirrors()));
+    private final class CacheHost implements KvCache.Host {
+        /** Nothing checks what inexact helpers compute, so that stays in memory. */
+        @Override
+        public @Nullable String order() {
+            return wasHelped ? null : memory.exact() ? stages.order() : Provenance.ANY_INEXACT;
+        }
+
+        @Override
+        public void mixed() {
+            memory = memory.inexact();
+            replication.placed(stages.pipeline(), memory);
+        }
+
+        @Override
+        public void begins(Scheduler.Request request, int position) {
+            sharing.expect(request, position);
+        }
+
+        @Override
+        public void schedule() {
+            scheduling.feed(new Scheduler.Input.Tick());
         }
     }
 
@@ -650,7 +639,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         long session = row.session;
         row.session = 0;
         if (bySession.remove(session) != null && !closed) {
-            prefixes.forget(session);
+
             scheduling.feed(new Scheduler.Input.Cancel(session));
         }
     }
@@ -766,35 +755,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
         // New stages end the prefix cache, so only running sequences carry values over.
         var fresh = Provenance.of(stages.order());
-        memory = bySession.values().stream().anyMatch(row -> row.status == Status.RUNNING) ? memory.then(fresh) : fresh;
+        memory = bySession.values().stream().anyMatch(row -> row.status == Status.RUNNING || row.wasRestored)
+                ? memory.then(fresh)
+                : fresh;
         reviewMemory();
-        List<Scheduler.Request> withdrawn = withdrawForDisks(ready);
         scheduling.feed(ready);
-        for (Scheduler.Request sequence : withdrawn) {
-            if (!prefixes.hold(sequence, nowNanos)) {
-                enqueue(sequence);
-            }
-        }
-    }
-
-    /** Takes the sequences out of the scheduler that new stages get sooner from the disks than from KV backups and a replay. */
-    private List<Scheduler.Request> withdrawForDisks(Scheduler.Input.Ready ready) {
-        var withdrawn = new ArrayList<Scheduler.Request>();
-        // Where some stages keep their caches, a replay is cheap and certain.
-        int least = Math.max(
-                settings.prefixMinTokens(),
-                ready.fresh().size() == ready.stages() ? LEAST_RESTORED : 4 * LEAST_RESTORED);
-        for (RequestState row : List.copyOf(requests.values())) {
-            if (row.onDisk >= least
-                    && ready.copies().values().stream()
-                            .anyMatch(copies -> copies.positions().getOrDefault(row.session, 0) < row.onDisk / 2)
-                    && scheduler.asItStands(row.session) instanceof Scheduler.Request sequence) {
-                row.wasMoved = true;
-                scheduling.feed(new Scheduler.Input.Withdraw(row.session));
-                withdrawn.add(sequence);
-            }
-        }
-        return withdrawn;
     }
 
     private void reviewMemory() {
@@ -877,8 +842,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private void purgePrefixes() {
         sharing.close();
-        requests.values().forEach(row -> row.keepsPrefix = false);
-        prefixes.invalidate();
+        cache.forget(_ -> true);
         effects.add(new EngineEffect.PurgePrefixes());
     }
 
@@ -887,7 +851,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         stages.close();
         sharing.close();
         for (RequestState row : List.copyOf(requests.values())) {
-            prefixes.forget(row.session);
+
             fail(row, code, message);
         }
         replication.close();
@@ -957,7 +921,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void started(RequestState row) {
-        if (row.status == Status.QUEUED) {
+        if (row.status == Status.QUEUED || row.status == Status.RESTORING_PREFIX) {
             row.status = Status.RUNNING;
             tell(row.id(), new RequestEvent.Started());
         }

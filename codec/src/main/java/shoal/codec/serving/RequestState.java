@@ -2,6 +2,7 @@ package shoal.codec.serving;
 
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.wire.Provenance;
 
 /** One row of the {@link Engine}'s table. */
@@ -11,8 +12,9 @@ final class RequestState {
         AWAITING_IMAGES,
         /** The stages are told to keep transcripts: before the first token, and before each redo. */
         AWAITING_AUDIT,
-        RESTORING_PREFIX,
         QUEUED,
+        /** It is admitted, and waits for pages from the nodes' disks. */
+        RESTORING_PREFIX,
         RUNNING,
         /** Nothing is generated any more, and the last checkpoint is still to pass. */
         CHECKING,
@@ -41,16 +43,23 @@ final class RequestState {
     /** How many of its events wait for the standbys. */
     int unreplicated;
 
-    /** Whether the nodes' disks are still to get its prompt. */
+    /** Whether its prompt goes to the nodes' disks. */
     boolean keepsPrefix;
 
-    /** How many of its first tokens the disks have, as far as is known. */
-    int onDisk;
+    /**
+     * What the disks were last asked to keep. Only the directory knows what they have.
+     *
+     * @param layout {@link Stages#layout} if that was the whole prompt, and otherwise 0
+     */
+    record Keep(int positions, long nanos, int layout) {}
 
-    long keptNanos;
+    @Nullable Keep keep;
 
-    /** Whether other stages had accepted it. */
-    boolean wasMoved;
+    /** The last wait for which a restore was begun. */
+    KvConnector.@Nullable Wait awaited;
+
+    /** Whether the stages may hold pages of it before its first micro-batch. */
+    boolean wasRestored;
 
     final PromptPace pace = new PromptPace();
 

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -16,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.serving.KvMover;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.Frame;
@@ -28,11 +31,6 @@ import shoal.codec.wire.Slice;
  */
 final class SharedPrefill {
     private static final int PAGE = PageHashes.PAGE_POSITIONS;
-
-    /** A shorter or quicker prompt is read before a second pipeline has filled. */
-    private static final int LEAST_TOKENS = 256;
-
-    private static final double LEAST_MICROS = 1_500_000;
 
     /** A cut must promise less than this share of the present time, since measurements are noisy. */
     private static final double WORTH = 0.94;
@@ -65,7 +63,9 @@ final class SharedPrefill {
     private final Stages answering;
     private final Scheduler scheduler;
     private final Surroundings world;
-    private final Consumer<Scheduler.Input> scheduling;
+    private final KvMover mover;
+    private final Runnable schedule;
+    private final LongSupplier clock;
     private final Consumer<EngineEffect> out;
     private final PrefillSpeeds speeds = new PrefillSpeeds();
 
@@ -102,14 +102,18 @@ final class SharedPrefill {
             Stages answering,
             Scheduler scheduler,
             Surroundings world,
-            Consumer<Scheduler.Input> scheduling,
+            KvMover mover,
+            Runnable schedule,
+            LongSupplier clock,
             Consumer<EngineEffect> out) {
         number = ~engine;
         this.engine = engine;
         this.answering = answering;
         this.scheduler = scheduler;
         this.world = world;
-        this.scheduling = scheduling;
+        this.mover = mover;
+        this.schedule = schedule;
+        this.clock = clock;
         this.out = out;
         scheduler.pausingPrompts(asked -> asked == session ? bound : Integer.MAX_VALUE);
     }
@@ -141,14 +145,14 @@ final class SharedPrefill {
         return phase == Phase.SEEDING || phase == Phase.READING;
     }
 
-    /** Call it before the scheduler gets a request. With spares at hand, its first chunk is only long enough to be timed. */
-    void expect(Scheduler.Request request) {
-        if ((sections != null || answering.haveSpares()) && scheduler.size() == 0 && phase == Phase.ALONE) {
-            int cached = scheduler.cachedFor(request);
-            if (request.tokens().size() - cached > LEAST_TOKENS) {
-                turnTo(request.session());
-                bound = cached + PrefillPlanner.LEAST_CHUNK;
-            }
+    /** Call it before a prompt's first chunk. With spares at hand, that is only long enough to be timed. */
+    void expect(Scheduler.Request request, int cached) {
+        if ((sections != null || answering.haveSpares())
+                && scheduler.loneSession() == request.session()
+                && phase == Phase.ALONE
+                && request.tokens().size() - cached > KvPlanner.LEAST_GAIN) {
+            turnTo(request.session());
+            bound = cached + PrefillPlanner.LEAST_CHUNK;
         }
     }
 
@@ -220,7 +224,8 @@ final class SharedPrefill {
         } else if (phase == Phase.READING) {
             stops.headSet(wish.to(), true).clear();
             bound = wish.to();
-            scheduling.accept(new Scheduler.Input.ReadElsewhere(session, wish.from(), wish.to()));
+            scheduler.connector().appended(session, wish.from(), wish.to());
+            schedule.run();
         }
     }
 
@@ -293,7 +298,7 @@ final class SharedPrefill {
             deadlineNanos = advancedNanos + patienceNanos(open);
         }
         if (bound > before) {
-            scheduling.accept(new Scheduler.Input.Tick());
+            schedule.run();
         }
     }
 
@@ -407,7 +412,7 @@ final class SharedPrefill {
 
     private void choose(Scheduler.Prompt prompt) {
         int tokens = lastPage(prompt) - prompt.dispatched();
-        if (tokens < LEAST_TOKENS || planner().aloneMicros() * tokens < LEAST_MICROS) {
+        if (!KvPlanner.sharingMayPay(tokens, 1000 * planner().aloneMicros() * tokens)) {
             return;
         }
         if (sections != null) {
@@ -421,7 +426,7 @@ final class SharedPrefill {
                                 prompt.sparePositions() / planner().doubledShare(cut))
                         / PAGE
                         * PAGE);
-        if (cut.isEmpty() || end - prompt.dispatched() < LEAST_TOKENS) {
+        if (cut.isEmpty() || end - prompt.dispatched() < KvPlanner.LEAST_GAIN) {
             return;
         }
         if (sections == null || !sections.cut.equals(cut)) {
@@ -444,7 +449,7 @@ final class SharedPrefill {
                 .orElse(Integer.MAX_VALUE);
         end = Math.min(end, open.stages.contextLength() / PAGE * PAGE);
         boolean pays = bestCut(prompt, from).equals(open.cut);
-        if (end - from < LEAST_TOKENS || !pays && samples >= PrefillSpeeds.LINK_SAMPLES) {
+        if (end - from < KvPlanner.LEAST_GAIN || !pays && samples >= PrefillSpeeds.LINK_SAMPLES) {
             phase = Phase.ALONE;
             reviewAt = pays ? reviewAt : 0;
         } else if (pays
@@ -454,15 +459,15 @@ final class SharedPrefill {
             phase = Phase.SEEDING;
             bound = from;
             chunk = PrefillPlanner.chunk(open.cut, end - from);
-            scheduling.accept(
-                    new Scheduler.Input.MakeRoom((int) (end * planner().doubledShare(open.cut))));
+            scheduler.connector().makeRoom((int) (end * planner().doubledShare(open.cut)));
+            schedule.run();
         } else {
             // The last page is left for SEEDING, since a state travels only with pages.
             int most = (prompt.computed() / PAGE - 1) * PAGE;
             sendPages(
                     open,
                     open.remote(),
-                    samples == 0 ? Math.min(most, open.heldRemotely() + LEAST_TOKENS) : most,
+                    samples == 0 ? Math.min(most, open.heldRemotely() + KvPlanner.LEAST_GAIN) : most,
                     false);
         }
     }
@@ -512,7 +517,7 @@ final class SharedPrefill {
             int to,
             List<Integer> snapshots) {
         copy = new EngineEffect.CopyPages(number, sources, targets, from, to, snapshots);
-        out.accept(copy);
+        mover.copy(copy, done -> hear(done, clock.getAsLong()));
     }
 
     /** A node's first chunk also pays for cold code and memory. */

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +54,7 @@ final class Stages {
 
     private String order = "";
     private boolean areSections;
+    private int layout;
     private int pages;
     private int contextLength = Integer.MAX_VALUE;
 
@@ -72,16 +74,27 @@ final class Stages {
     }
 
     /** For each stage the node that should hold a copy of its kept prefixes: its spare, or else another stage. Null for none. */
-    List<@Nullable NodeId> mirrors() {
+    List<@Nullable NodeId> mirrors(Predicate<NodeId> keepsAnyLayers) {
         var mirrors = new ArrayList<@Nullable NodeId>();
         int count = pipeline().hops().size();
         for (int stage = 0; stage < count; stage++) {
-            NodeId other = stage < spares.size() && spares.get(stage) instanceof Contact spare
-                    ? spare.id()
-                    : pipeline().node((stage + 1) % count);
-            mirrors.add(world.trusts(other) && !other.equals(pipeline().node(stage)) ? other : null);
+            NodeId own = pipeline().node(stage);
+            mirrors.add(Stream.concat(
+                            Stream.ofNullable(stage < spares.size() ? spares.get(stage) : null)
+                                    .map(Contact::id),
+                            IntStream.range(stage + 1, stage + count)
+                                    .mapToObj(later -> pipeline().node(later % count))
+                                    .filter(keepsAnyLayers))
+                    .filter(other -> world.trusts(other) && !other.equals(own))
+                    .findFirst()
+                    .orElse(null));
         }
         return mirrors;
+    }
+
+    /** A number above 0 that changes with the stages and their spares. */
+    int layout() {
+        return layout;
     }
 
     /** Whether stages have ever taken their tasks. */
@@ -205,6 +218,7 @@ final class Stages {
     }
 
     private void tellSpares() {
+        layout++;
         for (int stage = 0;
                 areJoined() && stage < Math.min(spares.size(), pipeline().hops().size());
                 stage++) {

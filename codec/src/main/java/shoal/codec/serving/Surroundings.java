@@ -6,6 +6,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.draft.Proposal;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.serving.KvNetwork;
 import shoal.codec.pipeline.Way;
 import shoal.codec.wire.ActivationType;
 
@@ -64,5 +66,15 @@ public interface Surroundings {
     /** What people call a node. */
     default String nameOf(NodeId node) {
         return "node " + node.toShortHex();
+    }
+
+    /**
+     * Opens one engine's way to the nodes' KV stores. Without one, the driver gets effects about prefixes and pages.
+     *
+     * @hidden
+     */
+    @Internal
+    default @Nullable KvNetwork openKvNetwork() {
+        return null;
     }
 }

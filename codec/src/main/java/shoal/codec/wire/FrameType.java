@@ -193,7 +193,8 @@ public enum FrameType {
                     default -> false;
                 };
         boolean keepsAlive = this == PING && stream == StreamKind.CONTROL;
-        return kind == stream || pushed || keepsAlive || this == REFUSED;
+        boolean steersBackups = this == PREFIX && stream == StreamKind.STAGE;
+        return kind == stream || steersBackups || pushed || keepsAlive || this == REFUSED;
     }
 
     static FrameType of(Frame frame) {

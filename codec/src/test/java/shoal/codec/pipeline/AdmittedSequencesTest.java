@@ -86,7 +86,7 @@ class AdmittedSequencesTest {
         ending.inFlight = 1;
         ending.whole = true;
         admitted.end(ending);
-        admitted.dropKept();
+        admitted.dropKept(_ -> true);
         admitted.computed(ending);
         assertEquals(List.of(2L), admitted.takeReleased());
         assertEquals(0, ask(1, 4, "").cached);

@@ -17,6 +17,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
+@SuppressWarnings("deprecation")
 class RestoredPrefixTest {
     private static final List<Integer> PROMPT = IntStream.range(0, 100).boxed().toList();
     private static final long RESTORED = 7;

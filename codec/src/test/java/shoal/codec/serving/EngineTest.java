@@ -19,6 +19,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.expert.ExpertCounts;
+import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
@@ -291,9 +292,10 @@ class EngineTest extends PlainSurroundings {
     void theDisksAreAskedOnlyForAPromptThatCouldGainByThem() {
         place(1);
 
-        submit(1, PrefixRestores.LEAST_GAIN);
+        submit(1, KvPlanner.LEAST_GAIN);
         assertEquals(List.of(), all(EngineEffect.RestorePrefix.class));
-        submit(2, PrefixRestores.LEAST_GAIN + 1);
+        feed(new EngineInput.Abort(1, ErrorCode.CANCELLED, "its client has gone"));
+        submit(2, KvPlanner.LEAST_GAIN + 1);
         assertEquals(1, all(EngineEffect.RestorePrefix.class).size());
     }
 

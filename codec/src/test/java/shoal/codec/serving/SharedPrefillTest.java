@@ -94,7 +94,7 @@ read 352-384; collect 192-224
 collect 224-288
 collect 288-352
 collect 352-384
-release [102]; read 384-400
+release [101]; read 384-400
 keep as cpu at [b]; 1 Token; 1 Finished LENGTH""", workUntil("Finished"));
         assertEquals(600, secondsLeft(), 1);
         assertEquals("close b; close a", after(600));

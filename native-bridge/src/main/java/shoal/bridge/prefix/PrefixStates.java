@@ -10,6 +10,8 @@ import java.util.Locale;
 import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import shoal.bridge.internal.prefix.KvStore;
+import shoal.bridge.internal.prefix.PageRuns;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -19,6 +21,7 @@ import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.PrefixChoice;
@@ -35,7 +38,13 @@ public final class PrefixStates {
         return type.name().toLowerCase(Locale.ROOT);
     }
 
-    static List<PrefixHeader.Part> parts(LayerRange layers, CacheShape shape) {
+    /**
+     * What a file holds of each of these layers.
+     *
+     * @hidden
+     */
+    @Internal
+    public static List<PrefixHeader.Part> parts(LayerRange layers, CacheShape shape) {
         return shape.parts().stream()
                 .map(part -> new PrefixHeader.Part(
                         layers.first() + part.layer(),
@@ -80,16 +89,14 @@ public final class PrefixStates {
             throws IOException {
         CacheShape shape = memory.shape();
         PrefixHeader header = writer.header();
+        KvStore.copy(
+                shape,
+                KvStore.reader(shared, memory),
+                writer.pagesFrom(from),
+                from,
+                from + header.positions(),
+                _ -> {});
         try (Arena arena = Arena.ofShared()) {
-            var runs = new PageRuns(shape, arena);
-            for (int first = 0; first < header.positions(); ) {
-                KeyValuePages pages = runs.at(from + first, from + header.positions());
-                runs.inTurn(shared, () -> memory.copyTo(pages));
-                for (int part : PageRuns.pagedParts(shape)) {
-                    writer.write(part, first / PAGE, pages.pages(), pages.layer(part));
-                }
-                first += pages.positions();
-            }
             MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
             for (int length : header.snapshots()) {
                 shared.run(() -> memory.copySnapshotTo(from + length, snapshot));

@@ -8,12 +8,16 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.prefix.KvStore;
+import shoal.bridge.internal.prefix.PageRuns;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.LayerRange;
+import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefixChain;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixHeader;
@@ -123,6 +127,12 @@ public final class PrefixView implements AutoCloseable {
         origins.get(part).readPages(firstPage, count, target);
     }
 
+    private void read(KeyValuePages pages) throws IOException {
+        for (int part : PageRuns.pagedParts(pages.shape())) {
+            readPages(part, pages.first() / CacheShape.PAGE_POSITIONS, pages.pages(), pages.layer(part));
+        }
+    }
+
     private void readSnapshot(int part, int length, MemorySegment target) throws IOException {
         Origin origin = origins.get(part);
         origin.file().read(origin.part(), origin.file().header().blockOfSnapshot(length - origin.first()), 1, target);
@@ -134,6 +144,16 @@ public final class PrefixView implements AutoCloseable {
      * @throws IOException also if the stage keeps other parts than the files have
      */
     public SequenceMemory load(SharedStage shared) throws IOException {
+        return load(shared, _ -> {});
+    }
+
+    /**
+     * The same, and it tells each position that is reached.
+     *
+     * @hidden
+     */
+    @Internal
+    public SequenceMemory load(SharedStage shared, IntConsumer progress) throws IOException {
         SequenceMemory memory = shared.inTurn(shared.stage()::openSequence);
         try (Arena arena = Arena.ofShared()) {
             CacheShape shape = memory.shape();
@@ -141,15 +161,7 @@ public final class PrefixView implements AutoCloseable {
                 throw new IOException(
                         "layers " + shared.stage().range() + " remember other things than the prefix has");
             }
-            var runs = new PageRuns(shape, arena);
-            for (int first = 0; first < positions; ) {
-                KeyValuePages pages = runs.at(first, positions);
-                for (int part : PageRuns.pagedParts(shape)) {
-                    readPages(part, first / CacheShape.PAGE_POSITIONS, pages.pages(), pages.layer(part));
-                }
-                runs.inTurn(shared, () -> memory.copyFrom(pages));
-                first += pages.positions();
-            }
+            KvStore.copy(shape, this::read, KvStore.writer(shared, memory), 0, positions, progress);
             if (shape.needsSnapshots()) {
                 MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
                 for (int part = 0; part < origins.size(); part++) {

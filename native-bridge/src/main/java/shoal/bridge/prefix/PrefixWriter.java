@@ -8,6 +8,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import shoal.bridge.internal.prefix.KvStore;
+import shoal.bridge.internal.prefix.PageRuns;
+import shoal.bridge.kernel.CacheShape;
+import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefixHeader;
 
 /** Writes a prefix file under a temporary name that only its owner may read. The file appears whole or not at all. */
@@ -38,6 +42,20 @@ public final class PrefixWriter implements AutoCloseable {
 
     PrefixHeader header() {
         return header;
+    }
+
+    /**
+     * Takes the pages of a file that begins at this position.
+     *
+     * @hidden
+     */
+    @Internal
+    public KvStore.Writer pagesFrom(int from) {
+        return pages -> {
+            for (int part : PageRuns.pagedParts(pages.shape())) {
+                write(part, (pages.first() - from) / CacheShape.PAGE_POSITIONS, pages.pages(), pages.layer(part));
+            }
+        };
     }
 
     /** The counterpart of {@link PrefixFile#read}. */

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -32,6 +33,7 @@ import shoal.codec.sim.Simulation;
  *   <li>No client gets a token of a resumable answer before the standbys have it, and no standby is dropped without need.
  *   <li>Soon after the last fault one coordinator leads, and every machine's clients are served.
  *   <li>No request, audit, stage or sequence is left over, no inexact prefix is kept as exact, and no stranger sees a token.
+ *   <li>No recovery relies on a file or a KV backup that is not there.
  *   <li>A single machine that dies, sleeps or is cut off deposes no other. With a spare at hand it holds answers up for 2 s if it dies,
  *       and for 5 s if it falls silent.
  *   <li>Further models come and go meanwhile, as {@link SimModels} says.
@@ -80,11 +82,15 @@ public final class Cluster {
     final SimStreams streams;
     final SimTransfers transfers = new SimTransfers(this);
     final SimFaults faults = new SimFaults(this);
+    final KvCounts kv = new KvCounts(this);
     final List<SimHost> hosts = new ArrayList<>();
     final SimModel model;
     final SimModels models;
     final boolean warmsUp;
     SimCrowd crowd = new SimCrowd(this, 0);
+
+    /** Whether spares may read prompts with the stages, at real size. */
+    boolean sharesPrefill = true;
 
     /** Whether coordinators have been told of the first machine's inexact helpers. */
     boolean mayBeHelped;
@@ -96,6 +102,10 @@ public final class Cluster {
     /** Whether layers come at once, as if they had been fetched before. That spares a first load of many hours. */
     boolean isPrepared;
 
+    /** Draws the next question. */
+    RandomGenerator asking;
+
+    private int questions;
     private long workedNanos;
     private int context = Sizes.MODEL_CONTEXT;
     private boolean isHelped;
@@ -110,6 +120,7 @@ public final class Cluster {
     Cluster(long seed, Function<RandomGenerator, Scenario> drawing) {
         simulation = Simulation.of(seed);
         random = simulation.random("cluster", 0);
+        asking = random;
         scenario = drawing.apply(simulation.random("scenario", 0));
         sizes = scenario.sizes();
         warmsUp = simulation.random("warm-up", 0).nextInt(8) == 0;
@@ -142,7 +153,7 @@ public final class Cluster {
         return run(cluster);
     }
 
-    private static Outcome run(Cluster cluster) {
+    static Outcome run(Cluster cluster) {
         String violation = null;
         try {
             cluster.play();
@@ -199,6 +210,10 @@ public final class Cluster {
         await(this::allOver, "not every machine is served");
         await(() -> leftovers().isEmpty(), "not all is cleared away");
         models.finish();
+        if (sizes.isReal()) {
+            kv.settle();
+            tell(kv.toString());
+        }
     }
 
     private void later(int millis, Runnable action) {
@@ -324,11 +339,13 @@ public final class Cluster {
     }
 
     private void ask() {
-        SimHost door = hosts.get(random.nextInt(hosts.size()));
+        // At real size the questions do not depend on what the swarm has drawn, so that two versions can be compared.
+        asking = sizes.isReal() ? simulation.random("question", questions++) : random;
+        SimHost door = hosts.get(asking.nextInt(hosts.size()));
         if (SimAnswer.mayAsk(door)) {
-            SimAnswer answer = ask(door, random.nextInt(10, 50));
-            if (random.nextInt(8) == 0) {
-                door.process().after(random.nextInt(2_000), answer::cancel);
+            SimAnswer answer = ask(door, asking.nextInt(10, 50));
+            if (asking.nextInt(8) == 0) {
+                door.process().after(asking.nextInt(2_000), answer::cancel);
             }
         }
     }
@@ -338,6 +355,19 @@ public final class Cluster {
         answers.add(answer);
         answer.begin();
         return answer;
+    }
+
+    /** Lets a prompt of real size begin like an earlier conversation, as a further turn or a sub-agent does. */
+    void continueEarlier(List<Integer> prompt) {
+        RandomGenerator choice = simulation.random("conversation", answers.size());
+        if (sizes.isReal() && !answers.isEmpty() && choice.nextBoolean()) {
+            SimAnswer earlier = answers.get(choice.nextInt(answers.size()));
+            Collections.copy(
+                    prompt,
+                    Stream.concat(earlier.prompt.stream(), earlier.expected.stream())
+                            .limit(prompt.size() - 1)
+                            .toList());
+        }
     }
 
     /** As in the product, coordinators know of inexact helpers before they begin, and until they have ended. */

@@ -76,7 +76,7 @@ final class SimAnswer {
         this.maxTokens = maxTokens;
         cluster = door.cluster;
         process = door.process();
-        RandomGenerator random = cluster.random;
+        RandomGenerator random = cluster.asking;
         Scenario scenario = cluster.scenario;
         var tokens = new ArrayList<Integer>();
         if (scenario.has(Scenario.Trait.PREFIXES) || random.nextInt(8) == 0) {
@@ -87,7 +87,9 @@ final class SimAnswer {
                         random.nextInt(8, cluster.sizes.longestPrompt()), cluster.context() - maxTokens - tokens.size())
                 : random.nextInt(8, 40);
         random.ints(Math.max(8, length), 1, HashModel.VOCABULARY).forEach(tokens::add);
+        cluster.continueEarlier(tokens);
         prompt = List.copyOf(tokens);
+        cluster.kv.asked(prompt);
         images = scenario.has(Scenario.Trait.IMAGES) && random.nextBoolean()
                 ? List.of(new PictureSpan(
                         2, 5, Hash256.sha256(new byte[] {(byte) random.nextInt(2)}), random.nextBoolean()))

@@ -18,6 +18,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.draft.Proposal;
+import shoal.codec.internal.serving.KvNetwork;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.Upkeep;
@@ -78,7 +79,7 @@ final class SimCoordinator extends SimSurroundings {
                 new Scheduler.Settings(1, SimCrowd.SEQUENCES, SimCrowd.QUEUE, 4, Duration.ofSeconds(60)),
                 null,
                 true,
-                model.isMain() && scenario.has(Scenario.Trait.PREFIXES) ? 0 : Integer.MAX_VALUE,
+                model.leastKept(),
                 new EngineSettings.Auditing(
                         model.isMain() && scenario.audits(),
                         8,
@@ -298,7 +299,7 @@ final class SimCoordinator extends SimSurroundings {
 
     @Override
     public LayerHolders holders(Pipeline answering) {
-        return !model.sizes.isReal()
+        return !model.sizes.isReal() || !cluster.sharesPrefill
                 ? LayerHolders.NONE
                 : new LayerHolders(
                         cluster.hosts.stream()
@@ -312,5 +313,10 @@ final class SimCoordinator extends SimSurroundings {
                         model.sizes.positionBytes(),
                         0,
                         Set.of());
+    }
+
+    @Override
+    public KvNetwork openKvNetwork() {
+        return new SimKvNetwork(host, this);
     }
 }

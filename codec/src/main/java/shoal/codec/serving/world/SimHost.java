@@ -18,8 +18,7 @@ final class SimHost {
     final NodeId id;
     final Contact contact;
 
-    /** Its files of prefixes, by the reduction order and the tokens. */
-    final Map<Map.Entry<String, List<Integer>>, List<Long>> prefixes = new HashMap<>();
+    private final Map<SimModel, SimKvDisk> kvDisks = new HashMap<>();
 
     int fullDisks;
 
@@ -53,6 +52,10 @@ final class SimHost {
 
     Sizes.Hardware hardware() {
         return cluster.model.hardware(this);
+    }
+
+    SimKvDisk kvDisk(SimModel model) {
+        return kvDisks.computeIfAbsent(model, _ -> new SimKvDisk(this, model.sizes));
     }
 
     SimProcess process() {

@@ -126,4 +126,11 @@ final class SimModel {
     <T> void ask(SimHost from, SimHost to, Consumer<Consumer<T>> answer, Consumer<@Nullable T> reply) {
         SimStreams.ask(open(from, to), answer, reply);
     }
+
+    /** As {@code prefix.minTokens}. */
+    int leastKept() {
+        return sizes.isReal()
+                ? 1024
+                : isMain() && cluster.scenario.has(Scenario.Trait.PREFIXES) ? 0 : Integer.MAX_VALUE;
+    }
 }

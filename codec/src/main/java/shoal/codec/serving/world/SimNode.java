@@ -2,7 +2,6 @@ package shoal.codec.serving.world;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -19,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
-import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertCounts;
@@ -45,17 +43,12 @@ final class SimNode {
 
     private record Place(long pipeline, int stage) {}
 
-    private record Backup(
-            long pipeline, LayerRange layers, @Nullable NodeId sender) {}
-
     private static final class Running {
         final StageModel model;
         final Command.ExecuteTask task;
         final End coordinator;
 
         @Nullable End next;
-
-        @Nullable End spare;
 
         final ArrayDeque<Frame> unsent = new ArrayDeque<>();
         long sendsUntilNanos;
@@ -76,6 +69,8 @@ final class SimNode {
     Epoch epoch = new Epoch(0);
 
     final SimHost host;
+    final SimKvNode kv;
+    final SimBackups backups;
     private final SimModel model;
     private final Sizes sizes;
 
@@ -85,7 +80,7 @@ final class SimNode {
     private final Cluster cluster;
     private final Terms terms = new Terms();
     private final Map<Place, Running> stages = new LinkedHashMap<>();
-    private final Map<Backup, Map<Long, List<Long>>> backups = new HashMap<>();
+
     private final ArrayDeque<Runnable> queued = new ArrayDeque<>();
     private long busyUntilNanos;
 
@@ -94,6 +89,8 @@ final class SimNode {
         this.host = host;
         cluster = host.cluster;
         sizes = model.sizes;
+        backups = new SimBackups(host, model);
+        kv = new SimKvNode(this, model);
     }
 
     long weightsBytes() {
@@ -190,7 +187,7 @@ final class SimNode {
     void unload(LayerRange layers) {
         loaded.remove(layers);
         cluster.transfers.cancel(host, layers);
-        backups.keySet().removeIf(backup -> backup.layers().equals(layers));
+        backups.unload(layers);
         drop(
                 stage -> stage.task.section()
                         ? layers.contains(stage.task.layers())
@@ -221,24 +218,30 @@ final class SimNode {
             return null;
         }
         coordinator.onClose(() -> drop(stage -> stage.coordinator == coordinator, null));
-        drop(stage -> stage == before, null);
+
         boolean fresh =
                 before == null || task.section() || !before.task.layers().equals(task.layers());
         StageModel layers =
                 before == null || fresh ? new StageModel(task.layers(), task.next() == null, LOG_BYTES) : before.model;
         var stage = new Running(layers, task, coordinator);
         stages.put(place, stage);
+        if (before != null) {
+            disconnect(before, fresh);
+        }
+        layers.isSection = task.section();
+        layers.onCopied = slice -> backups.takeUp(layers, slice);
+        layers.onComputed = slice -> {
+            backups.grown(layers, slice.session(), slice.parent());
+            if (model.isMain()) {
+                cluster.kv.computed(layers, task.layers(), slice);
+            }
+        };
         layers.isRepeatable = cluster.scenario.isExact() && !cluster.hasLiar();
         layers.join(task.epoch());
         if (task.next() instanceof Contact next) {
             stage.next = model.open(host, cluster.host(next.id())).onClose(() -> lost(stage, "the next stage is gone"));
         }
-        var held = new HashMap<Long, Integer>();
-        if (fresh) {
-            NodeId sender = Objects.requireNonNull(task.senders()).copied();
-            layers.shelf = backups.getOrDefault(new Backup(task.pipeline(), task.layers(), sender), Map.of());
-            layers.shelf.forEach((session, cache) -> held.put(session, cache.size()));
-        }
+        Map<Long, Integer> held = fresh ? backups.join(layers, task) : Map.of();
         // A toy's positions take no memory and its plans name no context, so nothing would mend a smaller offer.
         int positions = sizes.isReal()
                 ? Math.max(MemoryAccount.LEAST_CONTEXT, account(task.layers()).longestContext(Integer.MAX_VALUE / 2))
@@ -265,7 +268,16 @@ final class SimNode {
                 lost(stage, why);
             }
             stages.values().remove(stage);
-            Stream.of(stage.next, stage.spare).filter(Objects::nonNull).forEach(End::close);
+            disconnect(stage, true);
+        }
+    }
+
+    private void disconnect(Running stage, boolean ends) {
+        if (stage.next != null) {
+            stage.next.close();
+        }
+        if (ends) {
+            backups.leave(stage.model);
         }
     }
 
@@ -291,11 +303,19 @@ final class SimNode {
             case Frame.Release release ->
                 List.copyOf(stages.values()).stream()
                         .filter(stage -> stage.task.pipeline() == release.pipeline())
-                        .forEach(stage -> inTurn(0, () -> stage.model.take(release, 0, _ -> {}, _ -> {})));
+                        .forEach(stage -> inTurn(0, () -> {
+                            stage.model.take(release, 0, _ -> {}, _ -> {});
+                            backups.released(stage.model, release.sessions());
+                        }));
             case Frame.Barrier barrier ->
                 with(barrier.pipeline(), barrier.epoch(), barrier.stage(), stage -> tell(stage, barrier));
             case Frame.CopyTo wish ->
-                with(wish.pipeline(), wish.epoch(), wish.stage(), stage -> replicate(stage, wish.to()));
+                with(
+                        wish.pipeline(),
+                        wish.epoch(),
+                        wish.stage(),
+                        stage -> backups.copyTo(
+                                stage.model, wish.to() instanceof Contact spare ? cluster.host(spare.id()) : host));
             default -> throw new Violation("a stage got " + frame.type());
         }
     }
@@ -361,7 +381,7 @@ final class SimNode {
     }
 
     /** One thread computes, in the order of arrival. */
-    private void inTurn(long nanos, Runnable work) {
+    void inTurn(long nanos, Runnable work) {
         busyUntilNanos = Math.max(busyUntilNanos, host.process().nowNanos()) + nanos;
         queued.add(work);
         host.process().at(busyUntilNanos, () -> queued.remove().run());
@@ -382,28 +402,6 @@ final class SimNode {
             Frame first = stage.unsent.remove();
             cluster.worked();
             next.send(_ -> model.node(to).take(first));
-        });
-    }
-
-    private void replicate(Running stage, @Nullable Contact spare) {
-        if (stage.spare != null) {
-            stage.spare.close();
-        }
-        SimHost to = spare == null ? host : cluster.host(spare.id());
-        if (to != host && to.spec.order().equals(host.spec.order())) {
-            stage.spare = model.open(host, to);
-            replicate(stage, to, stage.spare);
-        }
-    }
-
-    private void replicate(Running stage, SimHost to, End stream) {
-        var backup = new Backup(stage.task.pipeline(), stage.task.layers(), host.id);
-        Map<Long, List<Long>> copy = stage.model.copy();
-        stream.send(_ -> model.node(to).backups.put(backup, copy));
-        host.process().after(Math.max(1500, sizes.answerMillis() / 4), () -> {
-            if (!stream.isClosed()) {
-                replicate(stage, to, stream);
-            }
         });
     }
 

@@ -98,6 +98,15 @@ record Sizes(
         return new MemoryAccount.Stage(range.count() * layerBytes, range.count() * positionBytes, 0);
     }
 
+    /** A toy's position counts one byte in each layer. */
+    long kvBytes(LayerRange range, int positions) {
+        return Math.max(1, positionBytes) * range.count() * positions;
+    }
+
+    double linkSeconds(long bytes, Hardware one, Hardware other) {
+        return isReal() ? bytes / Math.min(one.link(), other.link()) : 0.02;
+    }
+
     CutCosts costs(List<LayerRange> parts, int positions) {
         return isReal() ? CutCosts.even(parts, positionBytes, Math.max(context, positions)) : CutCosts.NONE;
     }

@@ -35,8 +35,16 @@ public final class StageModel {
     private static final int ROW_BYTES = 8;
     private static final int HIDDEN = 2;
 
-    private final LayerRange layers;
+    final LayerRange layers;
     private final boolean isLast;
+
+    boolean isSection;
+
+    /** Is told of each slice that it has computed. */
+    Consumer<Slice> onComputed = _ -> {};
+
+    /** Is told of each slice that counts on a copy, before that is computed. */
+    Consumer<Slice> onCopied = this::takeUp;
 
     /** As in {@link HashModel#append}. */
     int error;
@@ -91,6 +99,18 @@ public final class StageModel {
         return ledger.length(session) < positions
                 ? null
                 : List.copyOf(inputs.getOrDefault(session, List.of()).subList(0, positions));
+    }
+
+    int length(long session) {
+        return ledger.length(session);
+    }
+
+    int confirmed(long session) {
+        return ledger.confirmed(session);
+    }
+
+    List<Long> entries(long session, int from, int to) {
+        return List.copyOf(inputs.getOrDefault(session, List.of()).subList(from, to));
     }
 
     public void restore(long session, List<Long> cache) {
@@ -231,7 +251,7 @@ public final class StageModel {
             Consumer<Frame> toNext,
             Consumer<Frame> toCoordinator) {
         batches++;
-        head.slices().stream().filter(Slice::copied).forEach(this::takeUp);
+        head.slices().stream().filter(Slice::copied).forEach(onCopied);
         List<Long> lacking = ledger.lacking(head, this::resumes);
         if (!lacking.isEmpty()) {
             refusals += ledger.lacking(head).isEmpty() ? 1 : 0;
@@ -263,6 +283,7 @@ public final class StageModel {
             }
         }
         ledger.computed(head);
+        head.slices().forEach(onComputed);
         if (isRepeatable) {
             head.slices().forEach(this::checkFinals);
         }

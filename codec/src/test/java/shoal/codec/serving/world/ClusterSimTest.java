@@ -33,6 +33,10 @@ class ClusterSimTest {
     private static final Set<Class<?>> NOT_DRAWN =
             Set.of(RequestEvent.Embedded.class, EngineEffect.PurgePrefixes.class, EngineEffect.Slow.class);
 
+    /** Only a driver without a KV network gets these. */
+    private static final Set<Class<?>> FOR_OLDER_DRIVERS =
+            Set.of(EngineEffect.RestorePrefix.class, EngineEffect.KeepPrefix.class, EngineEffect.CopyPages.class);
+
     @Test
     void aSeedTellsOneStory() {
         for (long seed = 1; seed <= 10; seed++) {
@@ -64,7 +68,16 @@ class ClusterSimTest {
     @SeedSource(
             value = 30,
             quick = 3,
-            failed = {1484299928686104189L, -3979368979132864313L, -4258464103019787600L, 1013, 910076, 910702, 911586})
+            failed = {
+                1484299928686104189L,
+                -3979368979132864313L,
+                -4258464103019787600L,
+                12,
+                1013,
+                910076,
+                910702,
+                911586
+            })
     @Tag("deep")
     void everyPromiseHoldsAtRealSize(long seed) {
         assertHolds(Cluster.runAtRealSize(seed), " --real-size");
@@ -84,8 +97,8 @@ class ClusterSimTest {
         unreached.removeAll(NOT_DRAWN);
         // A toy's prompts are too short to be read together.
         assertTrue(LongStream.rangeClosed(1, 100)
-                .anyMatch(seed -> Cluster.runAtRealSize(seed).reached().contains(EngineEffect.CopyPages.class)));
-        unreached.remove(EngineEffect.CopyPages.class);
+                .anyMatch(seed -> Cluster.runAtRealSize(seed).reached().contains(KvCounts.Event.READ_TOGETHER)));
+        unreached.removeAll(FOR_OLDER_DRIVERS);
         unreached.removeIf(each -> each.toString().equals("DONE")); // Such a request has left the engine's table.
         for (long seed = 1; seed <= 300 && !unreached.isEmpty(); seed++) {
             unreached.removeAll(Cluster.run(seed).reached());

@@ -262,6 +262,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 upkeep.audits().trust(),
                 drafts,
                 new Readers(model, profile),
+                upkeep.prefixes(),
                 upkeep::longestContext);
         var siblings = new SiblingFinder(vertx, bus, profile.compute(), model, drafts);
         boolean wantsSibling = profile.coordinator().drafting() && !drafts.hasModel() && model.embedder() == null;

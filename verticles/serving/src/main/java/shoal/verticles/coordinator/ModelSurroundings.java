@@ -11,6 +11,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.draft.LongestMatch;
 import shoal.codec.draft.Proposal;
+import shoal.codec.internal.serving.KvNetwork;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Offloading;
@@ -31,6 +32,7 @@ import shoal.verticles.coordinator.model.Embedder;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.nodes.Members;
 import shoal.verticles.coordinator.placement.Readers;
+import shoal.verticles.coordinator.prefixes.KvStreams;
 import shoal.verticles.coordinator.requests.EngineDriver;
 import shoal.verticles.peer.Peers;
 
@@ -43,6 +45,7 @@ record ModelSurroundings(
         GroupTrust groups,
         DraftThread drafts,
         Readers readers,
+        KvStreams caches,
         IntSupplier reach)
         implements Surroundings {
     private static final Duration STALL = Duration.ofSeconds(60);
@@ -180,5 +183,10 @@ record ModelSurroundings(
                         && !known.name().isEmpty()
                 ? known.name()
                 : Surroundings.super.nameOf(node);
+    }
+
+    @Override
+    public KvNetwork openKvNetwork() {
+        return caches.open();
     }
 }

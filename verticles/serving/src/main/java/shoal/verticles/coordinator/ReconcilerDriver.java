@@ -54,7 +54,7 @@ import shoal.verticles.coordinator.nodes.Members;
 import shoal.verticles.coordinator.placement.ExpertOrders;
 import shoal.verticles.coordinator.placement.Placer;
 import shoal.verticles.coordinator.placement.ShardLoads;
-import shoal.verticles.coordinator.prefixes.DiskPrefixes;
+import shoal.verticles.coordinator.prefixes.KvStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.driver.Pulse;
@@ -76,7 +76,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     private final Members members;
     private final ShardLoads loading;
     private final Audits audits;
-    private final DiskPrefixes prefixes;
+    private final KvStreams prefixes;
     private final Placer placing;
     private final ExpertOrders expertOrders;
     private final Groups groups;
@@ -101,7 +101,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
         watch = new Heartbeats(vertx, endpoint, this::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
         audits = new Audits(vertx, endpoint, bus, profile, driver, members, this);
-        prefixes = new DiskPrefixes(endpoint, profile, driver, audits.bans()::isBarred);
+        prefixes = new KvStreams(endpoint, profile, driver, audits.bans()::isBarred);
         members.bar(audits.bans()::isBarred);
         members.exclude(node -> driver.engine() != null && !state().succession().mayUse(node));
         loading = new ShardLoads(endpoint, bus, commands, members, finder);
@@ -174,7 +174,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
         placing.reviewContext(known(), members.working());
     }
 
-    DiskPrefixes prefixes() {
+    KvStreams prefixes() {
         return prefixes;
     }
 

@@ -6,6 +6,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -55,12 +56,21 @@ final class ComputeThread implements AutoCloseable {
 
     /** As {@link #execute}; the future completes on the caller's context. */
     <T> Future<T> run(Callable<T> task) {
+        return run(task, this::execute);
+    }
+
+    /** As {@link #executeNext}; the future completes on the caller's context. */
+    <T> Future<T> runNext(Callable<T> task) {
+        return run(task, this::executeNext);
+    }
+
+    private <T> Future<T> run(Callable<T> task, Executor queue) {
         if (closed) {
             return Future.failedFuture(CommandException.notLoaded());
         }
         Context caller = vertx.getOrCreateContext();
         Promise<T> done = Promise.promise();
-        execute(() -> {
+        queue.execute(() -> {
             try {
                 T result = task.call();
                 caller.runOnContext(_ -> done.complete(result));
@@ -118,6 +128,10 @@ final class ComputeThread implements AutoCloseable {
         } finally {
             asleep = false;
         }
+    }
+
+    boolean isIdle() {
+        return asleep;
     }
 
     /** Whether it has ended, and so computes nothing any more. */

@@ -17,8 +17,6 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -155,8 +153,11 @@ public final class InferenceStageVerticle extends VerticleBase {
             Member member = members.get(new Key(wish.pipeline(), wish.stage()));
             return member == null || !member.task().coordinator().id().equals(wish.coordinator())
                     ? Future.failedFuture("this node is not that stage of the asker's pipeline")
-                    : Future.succeededFuture(sharing.sessions(member.stage()));
+                    : Future.succeededFuture(sharing.sessions(
+                            member.stage(),
+                            () -> context.runOnContext(_ -> member.copies().look(member.task()))));
         });
+        bus.answerLocally(Addresses.SPARE_BACKUPS, _ -> Future.succeededFuture(shelf));
         var probe = new SpeedProbe(host);
         bus.answerLocally(
                 Addresses.PROBE_SPEED, type -> compute.run(() -> probe.bytesPerSecond(GgmlType.valueOf(type))));
@@ -514,27 +515,36 @@ public final class InferenceStageVerticle extends VerticleBase {
     // -------------------------------------------------------------------------------------------- frames
 
     private void serve(FrameStream stream) {
-        var sliced = new SlicedFrames(stream, (frame, lease) -> serve(stream, frame, lease));
+        var backups = new KvBackupReceiver(stream, host, compute, shelf);
+        var sliced = new SlicedFrames(stream, (frame, lease) -> serve(stream, backups, frame, lease));
         inputs.add(stream);
+        stream.onEnd(() -> {
+            backups.end();
+            stream.end();
+        });
         stream.onClose(() -> {
             inputs.remove(stream);
             sliced.letGo();
+            backups.end();
         });
         stream.lendBulk().onFrame(frame -> {
             if (frame instanceof Frame.CopySlice slice) {
                 sliced.take(slice);
             } else {
-                serve(stream, frame, stream.lease());
+                serve(stream, backups, frame, stream.lease());
             }
         });
     }
 
-    private void serve(FrameStream stream, Frame frame, @Nullable Lease lease) {
+    private void serve(FrameStream stream, KvBackupReceiver backups, Frame frame, @Nullable Lease lease) {
         if (lease != null) {
             lease.retain();
         }
         Runnable done = lease == null ? () -> {} : lease::release;
         NodeId sender = stream.peer().id();
+        if (backups.take(frame, done)) {
+            return;
+        }
         if (!(frame instanceof ToStage work)) {
             done.run();
             stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
@@ -543,7 +553,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             stream.refuse(
                     ErrorCode.NOT_ALLOWED, "this stage takes " + frame.type() + " from another node of its pipeline");
         } else {
-            take(work, sender, stream::refuse, done);
+            take(work, sender, done);
         }
     }
 
@@ -607,7 +617,7 @@ public final class InferenceStageVerticle extends VerticleBase {
      *
      * @param done runs once the frame's bytes are not needed any more
      */
-    private void take(ToStage frame, NodeId sender, BiConsumer<ErrorCode, String> refuse, Runnable done) {
+    private void take(ToStage frame, NodeId sender, Runnable done) {
         switch (frame) {
             case Frame.TokenBatch batch ->
                 work(
@@ -648,22 +658,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 });
             case Frame.Embed texts -> embed(texts, done);
             case Frame.Release release -> release(release, sender);
-            case Frame.KeyValues pages ->
-                shelve(
-                        pages.shard(),
-                        pages.layers(),
-                        pages.order(),
-                        refuse,
-                        done,
-                        stage -> shelf.put(stage, sender, pages));
-            case Frame.SnapshotPart part ->
-                shelve(
-                        part.shard(),
-                        part.layers(),
-                        part.order(),
-                        refuse,
-                        done,
-                        stage -> shelf.put(stage, sender, part));
+            case Frame.KeyValues _, Frame.SnapshotPart _ -> done.run(); // The stream's KvBackupReceiver takes them.
             case Frame.ExportSpans wish -> {
                 done.run();
                 spans.export(wish, sender);
@@ -697,36 +692,9 @@ public final class InferenceStageVerticle extends VerticleBase {
                 compute.execute(() -> shelf.release(release, _ -> true));
                 spans.release(release);
                 compute.run(() -> member.stage().release(release))
-                        .onSuccess(dropped ->
-                                member.copies().release(release.pipeline(), release.beforeMicroBatch(), dropped));
+                        .onSuccess(_ -> member.copies().look(member.task()));
             }
         });
-    }
-
-    /** Keeps KV cache copies of a stage that this node is the spare for. Copies from kernels that sum in another order are refused. */
-    private void shelve(
-            Hash256 shard,
-            LayerRange layers,
-            String order,
-            BiConsumer<ErrorCode, String> refuse,
-            Runnable done,
-            Consumer<Stage> put) {
-        Stage stage = host.find(shard, layers);
-        if (stage == null || !order.equals(host.order())) {
-            done.run();
-            refuse.accept(
-                    ErrorCode.UNSUPPORTED,
-                    stage == null
-                            ? "layers " + layers + " are not loaded here"
-                            : "numbers are added in the order " + host.order() + " here, not " + order);
-            return;
-        }
-        compute.run(() -> {
-                    put.accept(stage);
-                    return null;
-                })
-                .onComplete(_ -> done.run())
-                .onFailure(failure -> refuse.accept(ErrorCode.MALFORMED, bounded(failure)));
     }
 
     /** Runs on the computing thread, and returns a frame to send or null. */
@@ -876,7 +844,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         Runnable sent = () -> member.stage().rows().giveBack(values);
         FrameStream next = member.next();
         if (next == null) {
-            take(frame, endpoint.nodeId(), (_, why) -> lost(member, why), sent);
+            take(frame, endpoint.nodeId(), sent);
         } else {
             next.send(frame).onComplete(_ -> sent.run()).onFailure(failure -> lostNext(member, failure));
         }
@@ -885,7 +853,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private <F extends Frame & ToStage> void pass(Member member, F frame) {
         FrameStream next = member.next();
         if (next == null) {
-            take(frame, endpoint.nodeId(), (_, why) -> lost(member, why), () -> {});
+            take(frame, endpoint.nodeId(), () -> {});
         } else {
             next.send(frame).onFailure(failure -> lostNext(member, failure));
         }

@@ -1,21 +1,24 @@
 package shoal.verticles.inferencestage;
 
 import io.vertx.core.Vertx;
-import java.util.List;
 import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
+import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.internal.wire.Extension;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.Peers;
 
 /**
  * Sends the keys and values of a stage to the node that stands by for it, so that little must be computed again when that takes over.
- * Nothing waits for it: one frame is under way at a time, for a quarter of the time at most, and what could not be sent in time is not
- * missed. One event loop.
+ * Nothing waits for it: while the stage decodes, frames are under way for a quarter of the time at most.
+ * One event loop.
  */
 final class KvBackupSender {
     private static final Logger LOG = LoggerFactory.getLogger(KvBackupSender.class);
@@ -24,7 +27,13 @@ final class KvBackupSender {
     private static final int PAUSE_TO_FRAME = 3;
 
     private static final long LEAST_PAUSE_MILLIS = 1;
+    private static final long REST_STEP_MILLIS = 250;
     private static final long RETRY_MILLIS = 5000;
+
+    /** Pages are copied out between micro-batches. Behind a prompt's long chunks, a turn may copy so much for each millisecond that it has waited. */
+    private static final long BYTES_PER_WAITED_MILLI = 64 << 10;
+
+    private static final long MOST_BATCH_BYTES = 32 << 20;
 
     private final Vertx vertx;
     private final Peers endpoint;
@@ -32,8 +41,14 @@ final class KvBackupSender {
     private final PipelineStage stage;
     private final String order;
     private @Nullable Contact target;
-    private @Nullable KvBackupStream stream;
+    private volatile @Nullable KvBackupStream stream;
     private boolean busy;
+
+    /** Whether something has happened since the last batch was begun. */
+    private boolean hasNews;
+
+    /** For the computing thread's next turn, in order. */
+    private final Queue<Runnable> told = new ConcurrentLinkedQueue<>();
 
     /** @param order in which the kernels here add numbers */
     KvBackupSender(Vertx vertx, Peers endpoint, ComputeThread compute, PipelineStage stage, String order) {
@@ -66,9 +81,13 @@ final class KvBackupSender {
                         opened.end();
                         return;
                     }
-                    compute.execute(stage::copyAnew);
+                    told.add(() -> stage.copyAnew(opened.peer().has(Extension.KV)));
                     stream = new KvBackupStream(
-                            vertx, opened, refusal -> refused(node, refusal), () -> closed(node, task));
+                            vertx,
+                            opened,
+                            window -> wanted(node, window, task),
+                            refusal -> refused(node, refusal),
+                            () -> closed(node, task));
                     look(task);
                 })
                 .onFailure(failure -> {
@@ -77,9 +96,28 @@ final class KvBackupSender {
                 });
     }
 
+    private void wanted(Contact node, KvMessage.Window window, Command.ExecuteTask task) {
+        if (target == node) {
+            told.add(() -> stage.copies().take(window));
+            look(task);
+        }
+    }
+
+    private void catchUp() {
+        while (told.poll() instanceof Runnable next) {
+            next.run();
+        }
+    }
+
+    private void disconnect() {
+        stream = null;
+        told.add(stage.copies()::close);
+        compute.execute(this::catchUp);
+    }
+
     private void closed(Contact node, Command.ExecuteTask task) {
         if (target == node) {
-            stream = null;
+            disconnect();
             retry(node, task);
         }
     }
@@ -103,46 +141,64 @@ final class KvBackupSender {
     /** Sends what is new, if nothing is under way. */
     void look(Command.ExecuteTask task) {
         KvBackupStream open = stream;
+        hasNews = busy;
         if (open == null || busy) {
             return;
         }
         busy = true;
-        compute.run(() -> stage.nextCopy(task, order))
+        long askedNanos = System.nanoTime();
+        compute.runNext(() -> {
+                    catchUp();
+                    return stage.nextCopies(
+                            task,
+                            order,
+                            stream != open
+                                    ? 0
+                                    : Math.clamp(
+                                            millisSince(askedNanos) * BYTES_PER_WAITED_MILLI, 1, MOST_BATCH_BYTES));
+                })
                 .onFailure(failure -> {
                     busy = false;
                     LOG.warn("layers {} are not copied: {}", stage.stage().range(), failure.toString());
                     end();
                 })
-                .onSuccess(pages -> {
-                    if (pages == null || stream != open) {
+                .onSuccess(batch -> {
+                    if (batch.frames().isEmpty() || stream != open) {
                         busy = false;
+                        if (hasNews) {
+                            look(task);
+                        }
                         return;
                     }
                     long begun = System.nanoTime();
-                    open.send(pages).onComplete(_ -> {
-                        long millis = (System.nanoTime() - begun) / 1_000_000;
-                        vertx.setTimer(Math.max(LEAST_PAUSE_MILLIS, PAUSE_TO_FRAME * millis), _ -> {
-                            busy = false;
-                            look(task);
-                        });
-                    });
+                    open.send(batch.frames())
+                            .onComplete(_ -> rest(batch.isBusy() ? PAUSE_TO_FRAME * millisSince(begun) : 0, task));
                 });
     }
 
-    /** These sessions have ended. */
-    void release(long pipeline, int beforeMicroBatch, List<Long> sessions) {
-        KvBackupStream open = stream;
-        if (open != null && !sessions.isEmpty()) {
-            open.send(new Frame.Release(pipeline, beforeMicroBatch, sessions));
-        }
+    /** The rest ends early once the stage falls idle, since a finished turn's mirror waits for its last pages. */
+    private void rest(long millis, Command.ExecuteTask task) {
+        vertx.setTimer(Math.clamp(millis, LEAST_PAUSE_MILLIS, REST_STEP_MILLIS), _ -> {
+            if (millis > REST_STEP_MILLIS && (hasNews || !compute.isIdle())) {
+                hasNews = false;
+                rest(millis - REST_STEP_MILLIS, task);
+            } else {
+                busy = false;
+                look(task);
+            }
+        });
+    }
+
+    private static long millisSince(long nanos) {
+        return (System.nanoTime() - nanos) / 1_000_000;
     }
 
     /** The stage has no KV backup any more. */
     void end() {
         target = null;
         KvBackupStream open = stream;
-        stream = null;
         if (open != null) {
+            disconnect();
             open.end();
         }
     }

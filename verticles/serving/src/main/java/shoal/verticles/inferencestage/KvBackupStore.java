@@ -1,80 +1,111 @@
 package shoal.verticles.inferencestage;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.WeakHashMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.internal.prefix.KvStore;
+import shoal.bridge.internal.prefix.SpareBackups;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.internal.prefix.BackupShelf;
+import shoal.codec.internal.prefix.BackupShelf.Key;
+import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.Frame;
 
 /**
- * Copies of the keys and values of stages that this node stands by for: of each session whole pages, from its first position on, and
- * one snapshot if the stage needs any. Bounded: what was added to longest ago goes first. On the computing thread alone.
+ * The memory of a spare's KV backups: whole pages, which a {@link BackupShelf} accounts for, and one snapshot of each sequence if the
+ * stage needs any. The methods that take a stage are for the computing thread.
  */
-final class KvBackupStore implements AutoCloseable {
+final class KvBackupStore implements SpareBackups, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KvBackupStore.class);
 
     private final long maxBytes;
-    private final LinkedHashMap<Key, Held> copies = new LinkedHashMap<>();
+    private final BackupShelf<Pages> shelf;
+
+    /** This node's stage for each source. A source must keep to one, since its pages have that one's shape. */
+    private final Map<BackupSource, Stage> stages = new HashMap<>();
+
+    private final Map<Key, SnapshotBuffer> snapshots = new HashMap<>();
+    private final Map<Key, SnapshotBuffer> arriving = new HashMap<>();
     private final Map<Stage, CacheShape> shapes = new WeakHashMap<>();
     private final Map<Stage, Double> nanosPerPosition = new WeakHashMap<>();
-    private long bytes;
+    private long arrivedBytes;
 
-    /** Senders are kept apart, so that none can add to another one's copy. */
-    private record Key(long pipeline, Stage stage, NodeId sender, long session) {
-        boolean isOf(long inPipeline, Stage of, Predicate<NodeId> senders) {
-            return pipeline == inPipeline && stage == of && senders.test(sender);
-        }
-    }
-
-    /** Owns the memory of one session's pages; closed when it leaves the shelf. */
-    private static final class Held {
-        private final Arena arena = Arena.ofShared(); // a verticle that stops closes it on another thread
-        private final List<KeyValuePages> parts = new ArrayList<>();
-        private int positions;
-        private long bytes;
-        private @Nullable SnapshotBuffer snapshot;
-        private @Nullable SnapshotBuffer arriving;
-
-        /** The length from which a stage of this shape can go on. */
-        int usable(CacheShape shape) {
-            return !shape.needsSnapshots() ? positions : snapshot == null ? 0 : snapshot.length();
-        }
-    }
-
-    /** @param maxBytes what all copies may take; 0 keeps none */
+    /** @param maxBytes what all backups may take; 0 keeps none */
     KvBackupStore(long maxBytes) {
         this.maxBytes = maxBytes;
+        shelf = new BackupShelf<>(maxBytes, run -> run.arena().close(), key -> {
+            free(snapshots.remove(key));
+            free(arriving.remove(key));
+        });
+    }
+
+    @Override
+    public synchronized <T> T with(Function<BackupShelf<Pages>, T> use) {
+        return use.apply(shelf);
+    }
+
+    @Override
+    public synchronized long arrivedBytes() {
+        return arrivedBytes;
+    }
+
+    private Key key(long pipeline, Stage stage, NodeId sender, long session) {
+        var source = new BackupSource(pipeline, stage.range(), sender);
+        if (stages.computeIfAbsent(source, _ -> stage) != stage) {
+            throw new MalformedException("one pipeline's KV backups are of two models");
+        }
+        return new Key(source, session);
+    }
+
+    /** @param tell sends to the stage, until {@link #disconnected} */
+    synchronized void begin(Stage stage, NodeId sender, KvMessage.BeginBackup begin, Consumer<KvMessage.Window> tell) {
+        CacheShape shape = shape(stage);
+        long frameBytes = KeyValuePages.sealedBytes(shape, CacheShape.PAGE_POSITIONS);
+        // A run that the disk has only in part stays whole.
+        long forPages = maxBytes - Math.min(maxBytes / 2, 2 * PageCopies.FRAME_BYTES) - shape.snapshotBytes();
+        int pages = shape.pageBytes() == 0 || frameBytes > Frame.KeyValues.MAX_BYTES
+                ? 0
+                : Math.clamp(forPages / frameBytes, 0, PageHashes.MAX_PAGES);
+        shelf.begin(
+                key(begin.pipeline(), stage, sender, begin.session()),
+                begin.parent(),
+                begin.shared(),
+                new BackupShelf.Line(tell, pages * CacheShape.PAGE_POSITIONS));
+    }
+
+    synchronized void disconnected(Consumer<KvMessage.Window> tell) {
+        shelf.close(tell);
     }
 
     /**
-     * Keeps pages that go on where those that are here end; others are of no use, and passed over.
+     * Keeps pages that continue those that are here.
      *
      * @param stage of this node, for whose layers they are
      * @throws MalformedException if they are not such a stage's
      */
-    void put(Stage stage, NodeId sender, Frame.KeyValues pages) {
-        var key = new Key(pages.pipeline(), stage, sender, pages.session());
-        Held held = copies.get(key);
-        if (pages.firstPosition() != (held == null ? 0 : held.positions)) {
-            return;
-        }
+    synchronized void put(Stage stage, NodeId sender, Frame.KeyValues pages) {
         MemorySegment sent = MemorySegment.ofBuffer(pages.pages());
-        KeyValuePages whole = KeyValuePages.read(sent, shape(stage), stage.contextLength());
+        KeyValuePages whole = KeyValuePages.read(sent, shape(stage), Integer.MAX_VALUE);
         if (whole.first() != pages.firstPosition()
                 || whole.positions() != pages.positions()
                 || whole.positions() % CacheShape.PAGE_POSITIONS != 0) {
@@ -82,24 +113,20 @@ final class KvBackupStore implements AutoCloseable {
                     + (whole.first() + whole.positions()) + ", their frame says " + pages.firstPosition() + " to "
                     + pages.end());
         }
-        if (sent.byteSize() > maxBytes) {
-            return;
-        }
-        if (held == null) {
-            held = new Held();
+        if (whole.first() == 0) {
             tryOut(stage, whole);
-        } else {
-            copies.remove(key); // added to last, so behind all others
         }
-        copies.put(key, held);
-        MemorySegment own = held.arena.allocate(sent.byteSize(), 64).copyFrom(sent);
-        held.parts.add(KeyValuePages.in(own, whole.shape(), whole.first(), whole.positions()));
-        held.positions = pages.end();
-        held.bytes += own.byteSize();
-        bytes += own.byteSize();
-        while (bytes > maxBytes) {
-            drop(copies.firstEntry().getKey());
-        }
+        arrivedBytes += sent.byteSize();
+        shelf.add(
+                key(pages.pipeline(), stage, sender, pages.session()),
+                whole.first(),
+                pages.end(),
+                sent.byteSize(),
+                () -> {
+                    Arena arena = Arena.ofShared();
+                    MemorySegment own = arena.allocate(sent.byteSize(), 64).copyFrom(sent);
+                    return new Pages(KeyValuePages.in(own, whole.shape(), whole.first(), whole.positions()), arena);
+                });
     }
 
     /**
@@ -107,7 +134,7 @@ final class KvBackupStore implements AutoCloseable {
      *
      * @throws MalformedException if it is not such a stage's, or larger than the shelf
      */
-    void put(Stage stage, NodeId sender, Frame.SnapshotPart part) {
+    synchronized void put(Stage stage, NodeId sender, Frame.SnapshotPart part) {
         CacheShape shape = shape(stage);
         if (part.size() != shape.snapshotBytes() || part.length() > stage.contextLength()) {
             throw new MalformedException(
@@ -118,51 +145,36 @@ final class KvBackupStore implements AutoCloseable {
             throw new MalformedException("a snapshot has " + part.size() + " bytes, and compute.copyBytes allows "
                     + maxBytes + "; raise it on that node for quicker failovers");
         }
-        var key = new Key(part.pipeline(), stage, sender, part.session());
-        if (part.offset() == 0) {
-            beginSnapshot(key, shape, part.length());
+        Key key = key(part.pipeline(), stage, sender, part.session());
+        if (part.offset() == 0 && (shape.pageBytes() == 0 || shelf.reach(key, part.length()) >= part.length())) {
+            beginSnapshot(key, part);
         }
-        Held held = copies.get(key);
-        SnapshotBuffer arriving = held == null ? null : held.arriving;
-        if (held == null
-                || arriving == null
-                || arriving.length() != part.length()
-                || arriving.offset() != part.offset()) {
+        if (!(arriving.get(key) instanceof SnapshotBuffer buffer)
+                || buffer.length() != part.length()
+                || buffer.offset() != part.offset()) {
             return;
         }
-        arriving.next(part.bytes().remaining()).copyFrom(MemorySegment.ofBuffer(part.bytes()));
-        if (arriving.isThrough()) {
-            free(held.snapshot);
-            held.snapshot = arriving;
-            held.arriving = null;
+        buffer.next(part.bytes().remaining()).copyFrom(MemorySegment.ofBuffer(part.bytes()));
+        if (buffer.isThrough()) {
+            arriving.remove(key);
+            free(snapshots.put(key, buffer));
+            shelf.charge(key, part.size());
             LOG.debug("holds a KV backup of {}, up to position {}", sender.toShortHex(), part.length());
         }
     }
 
-    private void beginSnapshot(Key key, CacheShape shape, int length) {
-        Held held = shape.pageBytes() == 0 ? copies.computeIfAbsent(key, _ -> new Held()) : copies.get(key);
-        if (held == null
-                || held.bytes + shape.snapshotBytes() > maxBytes
-                || shape.pageBytes() > 0
-                        && held.parts.stream().noneMatch(pages -> pages.first() + pages.positions() == length)) {
-            return;
+    private void beginSnapshot(Key key, Frame.SnapshotPart part) {
+        free(arriving.remove(key));
+        if (shelf.sizeBytes() + part.size() > maxBytes) {
+            free(snapshots.remove(key));
         }
-        copies.putLast(key, held);
-        free(held.arriving);
-        bytes += shape.snapshotBytes();
-        if (bytes > maxBytes) {
-            free(held.snapshot);
-            held.snapshot = null;
+        if (shelf.charge(key, (snapshots.containsKey(key) ? 2 : 1) * part.size())) {
+            arriving.put(key, new SnapshotBuffer(part.length(), part.size()));
         }
-        while (bytes > maxBytes) {
-            drop(copies.firstEntry().getKey());
-        }
-        held.arriving = new SnapshotBuffer(length, shape.snapshotBytes());
     }
 
-    private void free(@Nullable SnapshotBuffer snapshot) {
+    private static void free(@Nullable SnapshotBuffer snapshot) {
         if (snapshot != null) {
-            bytes -= snapshot.bytes().byteSize();
             snapshot.close();
         }
     }
@@ -189,14 +201,45 @@ final class KvBackupStore implements AutoCloseable {
         nanosPerPosition.merge(stage, (double) nanos / positions, Math::min);
     }
 
-    /** What is here of a pipeline's stage; of the sessions that were added to last, if there are very many. */
-    Result.HeldCopies held(long pipeline, Stage stage, Predicate<NodeId> senders) {
+    /** The length to which a backup brings a stage that has the positions before the given one. */
+    private int reach(Key key, int from) {
+        if (!(shapes.get(stages.get(key.source())) instanceof CacheShape shape)) {
+            return 0;
+        }
+        int pages = shelf.reach(key, from);
+        int snapshot = snapshots.get(key) instanceof SnapshotBuffer state ? state.length() : 0;
+        return !shape.needsSnapshots() ? pages : shape.pageBytes() == 0 || snapshot <= pages ? snapshot : 0;
+    }
+
+    @Override
+    public synchronized int reach(long pipeline, LayerRange layers, long session, int from) {
+        return shelf.keys().stream()
+                .filter(key -> key.session() == session
+                        && key.source().pipeline() == pipeline
+                        && key.source().layers().equals(layers))
+                .mapToInt(key -> reach(key, from))
+                .max()
+                .orElse(0);
+    }
+
+    private List<Key> keysOf(long pipeline, Stage stage, Predicate<NodeId> senders) {
+        return shelf.keys().stream()
+                .filter(key -> key.source().pipeline() == pipeline
+                        && stages.get(key.source()) == stage
+                        && senders.test(key.source().sender()))
+                .toList();
+    }
+
+    /**
+     * This node takes a stage over, and believes only these senders. Returns the backups that reach back to position 0; those that grew
+     * last, if there are very many.
+     */
+    synchronized Result.HeldCopies held(long pipeline, Stage stage, Predicate<NodeId> senders) {
+        keysOf(pipeline, stage, senders.negate()).forEach(shelf::release);
         var positions = new HashMap<Long, Integer>();
-        for (Map.Entry<Key, Held> each : copies.reversed().entrySet()) {
-            boolean isIts = each.getKey().isOf(pipeline, stage, senders);
-            int usable = isIts ? each.getValue().usable(shape(stage)) : 0;
-            if (usable > 0 && positions.size() < Result.HeldCopies.MAX_SESSIONS) {
-                positions.putIfAbsent(each.getKey().session(), usable);
+        for (Key key : keysOf(pipeline, stage, senders)) {
+            if (reach(key, 0) > 0 && positions.size() < Result.HeldCopies.MAX_SESSIONS) {
+                positions.putIfAbsent(key.session(), reach(key, 0));
             }
         }
         return positions.isEmpty()
@@ -204,88 +247,84 @@ final class KvBackupStore implements AutoCloseable {
                 : new Result.HeldCopies(positions, Math.round(nanosPerPosition.getOrDefault(stage, 0.0)));
     }
 
-    /**
-     * The first positions of a session, in memory of the stage's, which is the caller's; they leave the shelf. Null if so many are not
-     * here.
-     */
-    @Nullable SequenceMemory take(long pipeline, Stage stage, Predicate<NodeId> senders, long session, int positions) {
-        Key key = copies.sequencedKeySet().reversed().stream()
-                .filter(each -> each.session() == session && each.isOf(pipeline, stage, senders))
+    /** Appends a backup to a sequence that ends with a whole page, up to a length. Returns false if the backup does not cover that. */
+    synchronized boolean take(
+            long pipeline, Stage stage, Predicate<NodeId> senders, long session, int positions, SequenceMemory memory) {
+        int from = memory.length();
+        Key key = keysOf(pipeline, stage, senders).stream()
+                .filter(each -> each.session() == session)
                 .findFirst()
                 .orElse(null);
-        Held held = copies.get(key);
+        SnapshotBuffer snapshot = snapshots.get(key);
         if (key == null
-                || held == null
-                || held.usable(shape(stage)) < positions
-                || held.snapshot != null && held.snapshot.length() != positions) {
-            return null;
+                || (from | positions) % CacheShape.PAGE_POSITIONS != 0
+                || reach(key, from) < positions
+                || snapshot != null && snapshot.length() != positions) {
+            return false;
         }
-        SequenceMemory memory = stage.openSequence();
+        long begun = System.nanoTime();
+        List<BackupShelf.Run<Pages>> runs = shelf.pin(key, from, positions);
         try {
-            long begun = System.nanoTime();
-            for (KeyValuePages part : held.parts) {
-                if (part.first() < positions) {
-                    memory.copyFrom(part);
-                }
-            }
-            if (held.parts.isEmpty()) { // Empty pages give a stage without attention its length.
-                MemorySegment head = held.arena.allocate(KeyValuePages.sealedBytes(memory.shape(), positions), 64);
-                memory.copyFrom(KeyValuePages.in(head, memory.shape(), 0, positions));
-            }
-            if (held.snapshot == null) {
-                memory.truncate(positions);
-            } else {
-                memory.copySnapshotFrom(held.snapshot.bytes());
-            }
-            measured(stage, System.nanoTime() - begun, positions);
-            drop(key);
-            return memory;
-        } catch (RuntimeException failure) {
-            memory.close();
-            throw failure;
+            KvStore.copy(
+                    memory.shape(),
+                    KvStore.reader(runs.stream().map(run -> run.pages.pages()).toList()),
+                    memory::copyFrom,
+                    from,
+                    positions,
+                    _ -> {});
+        } catch (IOException impossible) {
+            throw new UncheckedIOException(impossible);
+        } finally {
+            shelf.unpin(runs);
         }
+        if (snapshot != null) {
+            memory.copySnapshotFrom(snapshot.bytes());
+        }
+        measured(stage, System.nanoTime() - begun, positions - from);
+        if (from > 0) {
+            LOG.info(
+                    "layers {}: a prefix was restored, and a KV backup continues it to {} tokens",
+                    stage.range(),
+                    positions);
+        }
+        shelf.release(key);
+        return true;
     }
 
     /** These sessions have ended. */
-    void release(Frame.Release release, Predicate<NodeId> senders) {
-        for (Key key : List.copyOf(copies.keySet())) {
-            if (key.pipeline() == release.pipeline()
-                    && senders.test(key.sender())
-                    && release.sessions().contains(key.session())) {
-                drop(key);
+    synchronized void release(Frame.Release release, Predicate<NodeId> senders) {
+        for (BackupSource source : stages.keySet()) {
+            if (source.pipeline() == release.pipeline() && senders.test(source.sender())) {
+                release.sessions().forEach(session -> shelf.release(new Key(source, session)));
             }
         }
     }
 
     /** The stage is about to be closed. */
-    void drop(Stage stage) {
-        for (Key key : List.copyOf(copies.keySet())) {
-            if (key.stage() == stage) {
-                drop(key);
-            }
-        }
+    synchronized void drop(Stage stage) {
+        drop(source -> stages.get(source) == stage);
     }
 
-    private void drop(Key key) {
-        Held held = copies.remove(key);
-        if (held != null) {
-            bytes -= held.bytes;
-            held.arena.close();
-            free(held.snapshot);
-            free(held.arriving);
-        }
+    /** Nothing will take these backups up, unless their sender has come back. */
+    synchronized void expire(BackupSource source) {
+        drop(each -> each.equals(source) && !shelf.isConnected(source));
+    }
+
+    private void drop(Predicate<BackupSource> sources) {
+        shelf.keys().stream().filter(key -> sources.test(key.source())).forEach(shelf::release);
+        stages.keySet().removeIf(sources);
     }
 
     long maxBytes() {
         return maxBytes;
     }
 
-    long sizeBytes() {
-        return bytes;
+    synchronized long sizeBytes() {
+        return shelf.sizeBytes();
     }
 
     @Override
-    public void close() {
-        List.copyOf(copies.keySet()).forEach(this::drop);
+    public synchronized void close() {
+        drop(_ -> true);
     }
 }

@@ -3,8 +3,10 @@ package shoal.verticles.inferencestage;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.swarm.PacedFrames;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
@@ -17,7 +19,12 @@ final class KvBackupStream {
     private final @Nullable MachineDriver<PacedFrames.Input, PacedFrames.Effect> paced;
     private Promise<Void> arrival = Promise.promise();
 
-    KvBackupStream(Vertx vertx, FrameStream stream, Consumer<Frame.Refused> refused, Runnable closed) {
+    KvBackupStream(
+            Vertx vertx,
+            FrameStream stream,
+            Consumer<KvMessage.Window> wanted,
+            Consumer<Frame.Refused> refused,
+            Runnable closed) {
         this.stream = stream;
         paced = stream.peer().has(Feature.URGENCY) && stream.peer().crossesNetwork()
                 ? new MachineDriver<>(
@@ -26,6 +33,8 @@ final class KvBackupStream {
         stream.onFrame(frame -> {
             if (frame instanceof Frame.Refused refusal) {
                 refused.accept(refusal);
+            } else if (KvMessage.isIn(frame) && KvMessage.of(frame) instanceof KvMessage.Window window) {
+                wanted.accept(window);
             } else if (frame instanceof Frame.SliceTaken && paced != null) {
                 paced.feed(new PacedFrames.Input.Taken());
             }
@@ -36,13 +45,19 @@ final class KvBackupStream {
         });
     }
 
-    /** The frame's bulk buffer must stay as it is until the future completes. */
-    Future<Void> send(Frame frame) {
+    /** The frames' bulk buffers must stay as they are until the future completes. */
+    Future<Void> send(List<Frame> frames) {
         if (paced == null) {
-            return stream.send(frame);
+            Future<Void> sent = Future.succeededFuture();
+            for (Frame frame : frames) {
+                sent = sent.compose(_ -> stream.send(frame));
+            }
+            return sent;
         }
         Future<Void> arrived = arrival.future();
-        paced.feed(new PacedFrames.Input.Queue(frame));
+        for (Frame frame : frames) {
+            paced.feed(new PacedFrames.Input.Queue(frame));
+        }
         return arrived;
     }
 

@@ -2,107 +2,154 @@ package shoal.verticles.inferencestage;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.util.HashMap;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.LongToIntFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.model.Stage;
+import shoal.codec.command.Command;
+import shoal.codec.internal.prefix.BackupQueue;
+import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.pipeline.StageLedger;
-import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 
-/** Which pages of a stage's sequences a node that stands by has not been sent yet. On the computing thread alone. */
+/** Makes the frames of a stage's KV backups, as its {@link BackupQueue} decides. On the computing thread alone. */
 final class PageCopies {
     /** As much as others wait for at most, if a page is not larger. */
-    private static final long CHUNK_BYTES = 1 << 20;
+    static final long FRAME_BYTES = 1 << 20;
 
-    /** What a spare keeps by default. */
+    /** What a spare keeps by default. An older one does not tell its room. */
     private static final long USUAL_SHELF_BYTES = 256 << 20;
 
-    /** A failover drops finished sequences, so pages travel only for so long after their last step. */
-    private static final long RUNNING_NANOS = 500_000_000;
-
-    private final long mostBytes;
-    private final Map<Long, Long> computedNanos = new HashMap<>();
-    private final Map<Long, Integer> sent = new HashMap<>();
-    private MemorySegment memory = MemorySegment.NULL;
+    private final Map<Long, SequenceMemory> sequences;
+    private final StageLedger ledger;
+    private final Stage stage;
+    private final long shelfBytes;
+    private final BackupQueue queue = new BackupQueue();
+    private final SnapshotCopies snapshots = new SnapshotCopies();
+    private final List<MemorySegment> buffers = new ArrayList<>();
+    private @Nullable CacheShape shape;
 
     /**
-     * The next pages of a session.
-     *
-     * @param pages in memory that the next call uses again
+     * @param frames whose bytes are valid until the next call
+     * @param isBusy as {@link BackupQueue#isBusy}
      */
-    record Chunk(long session, KeyValuePages pages) {}
+    record Batch(List<Frame> frames, boolean isBusy) {}
 
-    /** @param shelfBytes this node's own room for copies. A spare would drop a larger sequence, which the kept prefixes cover instead */
-    PageCopies(long shelfBytes) {
-        mostBytes = Math.max(shelfBytes, USUAL_SHELF_BYTES);
+    /** @param shelfBytes this node's own room for backups */
+    PageCopies(Stage stage, Map<Long, SequenceMemory> sequences, StageLedger ledger, long shelfBytes) {
+        this.stage = stage;
+        this.sequences = sequences;
+        this.ledger = ledger;
+        this.shelfBytes = Math.max(shelfBytes, USUAL_SHELF_BYTES);
     }
 
-    /** Another node stands by, which has nothing yet. */
-    void begin() {
-        sent.clear();
+    /** A stream to a spare has opened. */
+    void open(boolean isRecent) {
+        try (SequenceMemory empty = stage.openSequence()) {
+            shape = empty.shape();
+        }
+        queue.open(isRecent, Math.clamp(shelfBytes / Math.max(1, shape.bytesPerPosition()), 0, Integer.MAX_VALUE));
+        snapshots.begin();
+    }
+
+    void close() {
+        queue.close();
+    }
+
+    void take(KvMessage.Window window) {
+        queue.take(window);
     }
 
     void forget(long session) {
-        sent.remove(session);
-        computedNanos.remove(session);
+        queue.forget(session);
+        snapshots.forget(session);
     }
 
-    void computed(BatchHead head) {
+    /** Call it after the ledger has the new positions. */
+    void grown(long session, long parent) {
+        if (session != 0) { // The canary needs no backup.
+            queue.grown(session, parent, ledger.confirmed(session), ledger.length(session), System.nanoTime());
+        }
+    }
+
+    /** @param order in which the kernels here add numbers */
+    Batch next(Command.ExecuteTask task, String order, long mostBytes) {
+        if (!(shape instanceof CacheShape known)) {
+            return new Batch(List.of(), false);
+        }
+        var frames = new ArrayList<Frame>();
         long now = System.nanoTime();
-        head.slices().forEach(slice -> computedNanos.put(slice.session(), now));
+        int used = 0;
+        while (used * Math.max(FRAME_BYTES, known.pageBytes()) < mostBytes
+                && queue.next(from -> frameEnd(known, from), now) instanceof BackupQueue.Item item) {
+            frames.add(
+                    switch (item) {
+                        case BackupQueue.Begin(long session, long parent, int shared) ->
+                            new KvMessage.BeginBackup(
+                                            task.pipeline(),
+                                            task.infoHash(),
+                                            task.layers(),
+                                            order,
+                                            session,
+                                            parent,
+                                            shared)
+                                    .toFrame();
+                        case BackupQueue.Release(long session) ->
+                            new Frame.Release(task.pipeline(), 0, List.of(session));
+                        case BackupQueue.Pages pages ->
+                            new Frame.KeyValues(
+                                    task.pipeline(),
+                                    task.infoHash(),
+                                    task.layers(),
+                                    pages.session(),
+                                    pages.from(),
+                                    pages.to() - pages.from(),
+                                    order,
+                                    copyOut(known, pages, used++));
+                    });
+        }
+        LongToIntFunction backedUp = session ->
+                Math.min(ledger.confirmed(session), known.pageBytes() == 0 ? Integer.MAX_VALUE : queue.sent(session));
+        if (used == 0
+                && known.needsSnapshots()
+                && snapshots.next(task, order, sequences, backedUp) instanceof Frame part) {
+            frames.add(part);
+        }
+        return new Batch(frames, queue.isBusy(now));
     }
 
-    /** Final pages of the sequence of which most are missing; null if none are. They count as sent from then on. */
-    @Nullable Chunk next(Map<Long, SequenceMemory> sequences, StageLedger ledger) {
-        long session = 0;
-        int most = 0;
-        long now = System.nanoTime();
-        for (long each : sequences.keySet()) {
-            if (now - computedNanos.getOrDefault(each, now) > RUNNING_NANOS) {
-                continue;
-            }
-            int missing = ledger.confirmed(each) / CacheShape.PAGE_POSITIONS - pagesSent(each);
-            if (missing > most
-                    && ledger.confirmed(each)
-                                    * Objects.requireNonNull(sequences.get(each))
-                                            .shape()
-                                            .bytesPerPosition()
-                            <= mostBytes) {
-                most = missing;
-                session = each;
-            }
+    private static int frameEnd(CacheShape shape, int from) {
+        if (shape.pageBytes() == 0
+                || KeyValuePages.sealedBytes(shape, CacheShape.PAGE_POSITIONS) > Frame.KeyValues.MAX_BYTES) {
+            return from;
         }
-        SequenceMemory of = most == 0 ? null : sequences.get(session);
-        if (of == null || of.shape().pageBytes() == 0) {
-            return null;
-        }
-        CacheShape shape = of.shape();
-        int pages = Math.clamp(CHUNK_BYTES / shape.pageBytes(), 1, most);
-        int first = pagesSent(session) * CacheShape.PAGE_POSITIONS;
-        int positions = pages * CacheShape.PAGE_POSITIONS;
-        if (shape.needsSnapshots()) { // Such memory cannot be cut afterwards, so a chunk ends at each checkpoint.
-            positions = Math.min(positions, SnapshotPlan.CHECKPOINT - first % SnapshotPlan.CHECKPOINT);
-        }
-        long size = KeyValuePages.sealedBytes(shape, positions);
-        if (size > Frame.KeyValues.MAX_BYTES) {
-            return null; // of such large pages none travels
-        }
-        if (memory.byteSize() < size) {
-            memory = Arena.ofAuto().allocate(size, 64);
-        }
-
-        KeyValuePages chunk = KeyValuePages.in(memory.asSlice(0, size), shape, first, positions);
-        of.copyTo(chunk);
-        sent.put(session, first + positions);
-        return new Chunk(session, chunk);
+        int end = from + (int) Math.max(1, FRAME_BYTES / shape.pageBytes()) * CacheShape.PAGE_POSITIONS;
+        // An older spare takes a snapshot only where a frame has ended.
+        return shape.needsSnapshots()
+                ? Math.min(end, (from / SnapshotPlan.CHECKPOINT + 1) * SnapshotPlan.CHECKPOINT)
+                : end;
     }
 
-    private int pagesSent(long session) {
-        return sent.getOrDefault(session, 0) / CacheShape.PAGE_POSITIONS;
+    private ByteBuffer copyOut(CacheShape known, BackupQueue.Pages which, int buffer) {
+        if (buffer == buffers.size()) {
+            buffers.add(
+                    Arena.ofAuto().allocate(KeyValuePages.HEADER_BYTES + Math.max(FRAME_BYTES, known.pageBytes()), 64));
+        }
+        int positions = which.to() - which.from();
+        var pages = KeyValuePages.in(
+                buffers.get(buffer).asSlice(0, KeyValuePages.sealedBytes(known, positions)),
+                known,
+                which.from(),
+                positions);
+        Objects.requireNonNull(sequences.get(which.session())).copyTo(pages);
+        return pages.sealed().asByteBuffer();
     }
 }

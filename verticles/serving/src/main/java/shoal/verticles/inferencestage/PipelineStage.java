@@ -59,7 +59,7 @@ final class PipelineStage implements AutoCloseable {
     private final KvBackupStore shelf;
     private final PageCopies copies;
     private final boolean isSection;
-    private final SnapshotCopies snapshotCopies = new SnapshotCopies();
+
     private final @Nullable StageDrafting drafting;
     private final PendingImageRows images = new PendingImageRows();
     private final WireRows rows;
@@ -126,7 +126,7 @@ final class PipelineStage implements AutoCloseable {
             LongConsumer tokenNanos,
             boolean isSection) {
         this.isSection = isSection;
-        copies = new PageCopies(shelf.maxBytes());
+        copies = new PageCopies(stage, sequences, ledger, shelf.maxBytes());
         this.shelf = shelf;
         this.stage = stage;
         this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
@@ -231,11 +231,18 @@ final class PipelineStage implements AutoCloseable {
 
     private void computed(BatchHead head, long sinceNanos) {
         transcript.computed(head);
-        copies.computed(head);
+
         if (isOneEarlyToken(head)) {
             tokenNanos.accept(System.nanoTime() - sinceNanos);
         }
+        note(head);
+    }
+
+    private void note(BatchHead head) {
         ledger.computed(head);
+        for (Slice slice : head.slices()) {
+            copies.grown(slice.session(), slice.parent());
+        }
     }
 
     private Frame sampleAndFollow(
@@ -341,7 +348,7 @@ final class PipelineStage implements AutoCloseable {
         MemorySegment output = Arena.ofAuto().allocate(Math.max(1, stage.outputBytes(batch)), Long.BYTES);
         Stage.Waiting begin = stage.begin(batch, output, layers);
         waiting.add(new Waiting(task, head, busyBefore, begin, output, new long[] {System.nanoTime() - begun}));
-        ledger.computed(head);
+        note(head);
         return null;
     }
 
@@ -404,12 +411,19 @@ final class PipelineStage implements AutoCloseable {
         if (ledger.length(slice.session()) >= slice.firstPosition()) {
             return;
         }
-        SequenceMemory memory =
-                shelf.take(task.pipeline(), stage, task::isCopiedStage, slice.session(), slice.firstPosition());
-        if (memory != null) {
-            closeMemory(slice.session());
-            sequences.put(slice.session(), memory);
-            ledger.takenUp(slice.session(), slice.firstPosition());
+        // A prefix from the disk is continued. What an interrupted refill has left may end anywhere.
+        if (ledger.length(slice.session()) % CacheShape.PAGE_POSITIONS != 0) {
+            forget(slice.session());
+        }
+        SequenceMemory memory = sequences.computeIfAbsent(slice.session(), _ -> stage.openSequence());
+        try {
+            if (shelf.take(
+                    task.pipeline(), stage, task::isCopiedStage, slice.session(), slice.firstPosition(), memory)) {
+                ledger.takenUp(slice.session(), slice.firstPosition());
+            }
+        } catch (RuntimeException failure) {
+            forget(slice.session());
+            throw failure;
         }
     }
 
@@ -451,47 +465,39 @@ final class PipelineStage implements AutoCloseable {
             }
             writer.accept(memory);
             ledger.takenUp(session, memory.length());
+            copies.grown(session, 0);
         });
     }
 
-    /** Holds a restored prefix as a session that others fork, until it is released. */
+    /** Holds a restored prefix as a session, until it is released. One that comes twice, or late, replaces nothing. */
     void adopt(long session, SequenceMemory memory) {
+        if (!closed && ledger.length(session) >= memory.length() && resumes(session, memory.length())) {
+            memory.close();
+            return;
+        }
         if (closed || sequences.size() >= MAX_SEQUENCES || sequences.containsKey(session)) {
             memory.close();
             throw new IllegalStateException("layers " + stage.range() + " take no further sequence");
         }
         sequences.put(session, memory);
         ledger.restored(session, memory.length());
+        copies.grown(session, 0);
     }
 
-    /** Another node stands by for this stage, and has nothing of it. */
-    void copyAnew() {
-        copies.begin();
-        snapshotCopies.begin();
+    PageCopies copies() {
+        return copies;
     }
 
-    /**
-     * What the node that stands by is sent next; null for nothing. Its bytes are valid until the next call.
-     *
-     * @param order in which the kernels here add numbers
-     */
-    @Nullable Frame nextCopy(Command.ExecuteTask task, String order) {
-        if (!waiting.isEmpty()) {
-            return null; // The sequences still lack layers.
+    /** Tells the {@link #copies} of a new stream to a spare. */
+    void copyAnew(boolean isRecent) {
+        if (!closed) {
+            copies.open(isRecent);
         }
-        PageCopies.Chunk chunk = copies.next(sequences, ledger);
-        if (chunk == null) {
-            return stage.memory().snapshotBytes() == 0 ? null : snapshotCopies.next(task, order, sequences, ledger);
-        }
-        return new Frame.KeyValues(
-                task.pipeline(),
-                task.infoHash(),
-                task.layers(),
-                chunk.session(),
-                chunk.pages().first(),
-                chunk.pages().positions(),
-                order,
-                chunk.pages().sealed().asByteBuffer());
+    }
+
+    /** As {@link PageCopies#next}; nothing while the sequences still lack layers. */
+    PageCopies.Batch nextCopies(Command.ExecuteTask task, String order, long mostBytes) {
+        return waiting.isEmpty() ? copies.next(task, order, mostBytes) : new PageCopies.Batch(List.of(), true);
     }
 
     /** Of such tokens all take about as long: there is little to attend to yet. */
@@ -721,7 +727,7 @@ final class PipelineStage implements AutoCloseable {
         closeMemory(session);
         samplings.remove(session);
         copies.forget(session);
-        snapshotCopies.forget(session);
+
         if (drafting != null) {
             drafting.close(session);
         }

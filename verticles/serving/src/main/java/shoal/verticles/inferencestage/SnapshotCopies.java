@@ -3,11 +3,11 @@ package shoal.verticles.inferencestage;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.LongToIntFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.command.Command;
 import shoal.codec.pipeline.SnapshotPlan;
-import shoal.codec.pipeline.StageLedger;
 import shoal.codec.wire.Frame;
 
 /**
@@ -33,11 +33,11 @@ final class SnapshotCopies {
         }
     }
 
-    /** The next part, valid until the next call; null if there is none. All confirmed pages must have been sent. */
+    /** The next part, valid until the next call; null if there is none. @param backedUp gives the positions whose pages the spare has */
     Frame.@Nullable SnapshotPart next(
-            Command.ExecuteTask task, String order, Map<Long, SequenceMemory> sequences, StageLedger ledger) {
+            Command.ExecuteTask task, String order, Map<Long, SequenceMemory> sequences, LongToIntFunction backedUp) {
         if (leaving == null) {
-            beginTransfer(sequences, ledger);
+            beginTransfer(sequences, backedUp);
         }
         SnapshotBuffer from = leaving;
         if (from == null) {
@@ -65,14 +65,14 @@ final class SnapshotCopies {
     }
 
     /** Chooses the checkpoint that saves the most positions. */
-    private void beginTransfer(Map<Long, SequenceMemory> sequences, StageLedger ledger) {
+    private void beginTransfer(Map<Long, SequenceMemory> sequences, LongToIntFunction backedUp) {
         SequenceMemory chosen = null;
         int most = 0;
         for (Map.Entry<Long, SequenceMemory> each : sequences.entrySet()) {
             for (int length : each.getValue().snapshots()) {
                 int saved = length - sent.getOrDefault(each.getKey(), 0);
                 if (length % SnapshotPlan.CHECKPOINT == 0
-                        && length <= ledger.confirmed(each.getKey())
+                        && length <= backedUp.applyAsInt(each.getKey())
                         && saved > most) {
                     most = saved;
                     session = each.getKey();

@@ -39,7 +39,8 @@ final class StageSharing {
                         .orElseThrow());
     }
 
-    StageSessions sessions(PipelineStage runs) {
+    /** @param appended runs on any thread, after a sequence was given pages */
+    StageSessions sessions(PipelineStage runs, Runnable appended) {
         var turns = new Turns(runs.stage(), true);
         return new StageSessions() {
             @Override
@@ -54,7 +55,8 @@ final class StageSharing {
 
             @Override
             public void adopt(long session, SequenceMemory memory) {
-                turns.run(() -> runs.adopt(session, memory));
+                // It must not overtake the release of what the stage held of this session before.
+                new Turns(runs.stage(), false).run(() -> runs.adopt(session, memory));
             }
 
             @Override
@@ -65,6 +67,7 @@ final class StageSharing {
             @Override
             public void append(long session, int from, Consumer<SequenceMemory> writer) {
                 turns.run(() -> runs.append(session, from, writer));
+                appended.run();
             }
         };
     }

@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.LongConsumer;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -28,6 +29,8 @@ import shoal.verticles.store.StoredFile;
 /** Lends KV cache files to other nodes through the piece server, and fetches theirs. One event loop. */
 final class Loans {
     private static final int MOST_LOANS = 64;
+
+    /** A loan ends so long after its coordinator has last seen it travel. */
     private static final long LOAN_MILLIS = Duration.ofMinutes(15).toMillis();
 
     private final Context context;
@@ -37,6 +40,8 @@ final class Loans {
     private final PrefixStore shelf;
     private final WorkerExecutor workers;
     private final Map<Hash256, PrefixStore.Cut> lent = new HashMap<>();
+    private final Map<Hash256, Long> expiries = new HashMap<>();
+    private final Map<Hash256, LongConsumer> arriving = new HashMap<>();
 
     Loans(Context context, Peers peers, CommandBus bus, ShardStore store, PrefixStore shelf, WorkerExecutor workers) {
         this.context = context;
@@ -45,6 +50,9 @@ final class Loans {
         this.store = store;
         this.shelf = shelf;
         this.workers = workers;
+        bus.listen(
+                Addresses.FETCH_PROGRESS,
+                news -> arriving.getOrDefault(news.piecesRoot(), _ -> {}).accept(news.verifiedBytes()));
     }
 
     Future<PrefixMessage> lend(StateKind kind, PageHashes pages, LayerRange layers, int from, CacheOwner owner) {
@@ -60,13 +68,31 @@ final class Loans {
     private PrefixMessage offer(PrefixStore.Cut cut, StoredFile file) {
         Hash256 root = file.piecesRoot();
         lent.put(root, cut);
-        context.owner().setTimer(LOAN_MILLIS, _ -> end(root));
+        renew(root);
         onRevoked(cut.room(), () -> end(root));
         return new PrefixMessage.Lent(
                 new PrefixMessage.Loan(peers.nodeId(), root, file.metainfo().length(), peers.advertised()));
     }
 
+    void renew(Hash256 root) {
+        if (lent.containsKey(root)) {
+            cancelExpiry(root);
+            expiries.put(root, context.owner().setTimer(LOAN_MILLIS, _ -> end(root)));
+        }
+    }
+
+    private void cancelExpiry(Hash256 root) {
+        if (expiries.remove(root) instanceof Long timer) {
+            context.owner().cancelTimer(timer);
+        }
+    }
+
+    /** Ends a loan at its lender, or at its borrower. */
     Future<?> end(Hash256 piecesRoot) {
+        cancelExpiry(piecesRoot);
+        if (arriving.containsKey(piecesRoot)) {
+            bus.tell(Addresses.FETCH_CANCEL, piecesRoot);
+        }
         return lent.remove(piecesRoot) instanceof PrefixStore.Cut cut
                 ? context.executeBlocking(() -> store.remove(piecesRoot), false).eventually(() -> discard(cut))
                 : Future.succeededFuture();
@@ -87,7 +113,7 @@ final class Loans {
     }
 
     /** A file that the store declines fails before any byte travels. */
-    Future<?> fetch(PrefixMessage.Loan loan, KeptFiles.Wish wish) {
+    Future<?> fetch(PrefixMessage.Loan loan, KeptFiles.Wish wish, QuestionProgress progress) {
         var file = new Local.FetchFile(
                 loan.piecesRoot(),
                 UUID.randomUUID() + StoredFile.LOAN,
@@ -100,7 +126,8 @@ final class Loans {
                 true);
         return workers.executeBlocking(() -> shelf.reserve(wish, loan.size(), 0), false)
                 .compose(room -> {
-                    var fetching = bus.ask(Addresses.FETCH, file);
+                    arriving.put(loan.piecesRoot(), progress.step(loan.size()));
+                    var fetching = bus.ask(Addresses.FETCH, file).andThen(_ -> arriving.remove(loan.piecesRoot()));
                     onRevoked(room, () -> bus.tell(Addresses.FETCH_CANCEL, loan.piecesRoot()));
                     return fetching.compose(fetched -> workers.executeBlocking(() -> take(fetched.path(), room), false))
                             .eventually(() -> context.executeBlocking(

@@ -11,7 +11,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -33,7 +33,7 @@ final class PageTransfers {
     private static final long MOST_BYTES = 2L << 30;
     private static final int MOST_OFFERS = 64;
 
-    /** A coordinator has given up on a copy by then. */
+    /** An offer that nobody takes, and a copy of which nothing comes, end after this time. */
     private static final long EXPIRY_MILLIS = 90_000;
 
     private final Peers peers;
@@ -124,7 +124,7 @@ final class PageTransfers {
         return pieces;
     }
 
-    Future<PageMessage> append(PageMessage.Append wish, StageSessions stage) {
+    Future<PageMessage> append(PageMessage.Append wish, StageSessions stage, Runnable advanced) {
         LayerRange layers = stage.shared().stage().range();
         if (!Arrays.equals(
                 wish.sources().stream()
@@ -141,7 +141,8 @@ final class PageTransfers {
                                 .map(source -> take(
                                         source,
                                         parcel(stage, source.layers(), wish.span())
-                                                .within(buffer)))
+                                                .within(buffer),
+                                        advanced))
                                 .toList())
                         .compose(rates -> workers.<PageMessage>executeBlocking(
                                 () -> {
@@ -160,7 +161,7 @@ final class PageTransfers {
     }
 
     /** Gives the bytes a second that the link has carried. */
-    private Future<Long> take(PageMessage.Source source, List<MemorySegment> into) {
+    private Future<Long> take(PageMessage.Source source, List<MemorySegment> into, Runnable advanced) {
         var missing = new ArrayDeque<>(pieces(into));
         if (source.node().id().equals(peers.nodeId())) {
             return Future.succeededFuture()
@@ -180,8 +181,7 @@ final class PageTransfers {
                 .compose(stream -> {
                     long begun = System.nanoTime();
                     stream.send(new PageMessage.Take(source.ticket()).toFrame());
-                    return receive(stream, missing)
-                            .timeout(EXPIRY_MILLIS, TimeUnit.MILLISECONDS)
+                    return receive(stream, missing, advanced)
                             .onSuccess(_ -> stream.end())
                             .onFailure(_ -> stream.reset())
                             .map(_ -> (long) (1e9
@@ -192,8 +192,15 @@ final class PageTransfers {
                 });
     }
 
-    private static Future<Void> receive(FrameStream stream, ArrayDeque<MemorySegment> missing) {
+    private Future<Void> receive(FrameStream stream, ArrayDeque<MemorySegment> missing, Runnable advanced) {
         Promise<Void> whole = Promise.promise();
+        var lastMissing = new AtomicInteger(missing.size());
+        long watch = peers.vertx().setPeriodic(EXPIRY_MILLIS, _ -> {
+            if (lastMissing.getAndSet(missing.size()) == missing.size()) {
+                whole.tryFail("the pages have stopped coming");
+            }
+        });
+        whole.future().onComplete(_ -> peers.vertx().cancelTimer(watch));
         stream.onClose(() -> whole.tryFail("the node with the pages is gone"))
                 .onEnd(() -> {
                     if (missing.isEmpty()) {
@@ -205,6 +212,7 @@ final class PageTransfers {
                 .onFrame(frame -> {
                     try {
                         fill(missing, MemorySegment.ofBuffer(((PageMessage.Bytes) PageMessage.of(frame)).next()));
+                        advanced.run();
                     } catch (RuntimeException wrong) {
                         whole.tryFail(frame instanceof Frame.Refused refusal ? refusal.message() : wrong.getMessage());
                     }

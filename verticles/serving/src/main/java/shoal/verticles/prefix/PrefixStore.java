@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,7 @@ import shoal.bridge.prefix.SharedStage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.internal.prefix.CacheEviction.Relation;
+import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixChain;
 import shoal.codec.prefix.PrefixChoice;
@@ -49,9 +51,6 @@ public final class PrefixStore {
     public static final String MADE_DIRECTORY = "prefixes";
 
     public static final String MADE = ".prefix";
-
-    /** A shorter common beginning is written again, so that it does not keep an unrelated file alive. */
-    private static final int LEAST_CONTINUED = 512;
 
     /** A prefix never takes the last of a disk. */
     private static final long SPARE_BYTES = 64 << 20;
@@ -183,7 +182,7 @@ public final class PrefixStore {
     /** From where on a further file must have these layers' pages. */
     public int continuation(StateKind kind, PageHashes prompt, LayerRange layers) throws IOException {
         return match(kind, prompt)
-                .longest(layers, LEAST_CONTINUED)
+                .longest(layers, KvPlanner.LEAST_CONTINUED)
                 .map(PrefixChain::positions)
                 .orElse(0);
     }
@@ -213,8 +212,13 @@ public final class PrefixStore {
 
     /** A sequence with all these pages, which the caller closes. A file that turns out damaged is dropped. */
     public SequenceMemory load(StateKind kind, PageHashes pages, SharedStage stage) throws IOException {
+        return load(kind, pages, stage, _ -> {});
+    }
+
+    /** @param progress takes each position that is reached */
+    SequenceMemory load(StateKind kind, PageHashes pages, SharedStage stage, IntConsumer progress) throws IOException {
         try (PrefixView view = view(kind, pages, stage.stage().range(), true)) {
-            return view.load(stage);
+            return view.load(stage, progress);
         } catch (DamagedPrefixException damaged) {
             made.drop(damaged);
             throw damaged;
@@ -287,7 +291,7 @@ public final class PrefixStore {
             var related = new HashMap<Path, Relation>();
             match.chains.stream()
                     .filter(chain -> chain.positions()
-                            >= Math.min(LEAST_CONTINUED, wish.prompt().positions()))
+                            >= Math.min(KvPlanner.LEAST_CONTINUED, wish.prompt().positions()))
                     .collect(Collectors.toMap(
                             PrefixChain::layers,
                             chain -> chain,

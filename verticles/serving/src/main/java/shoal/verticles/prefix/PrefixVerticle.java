@@ -42,7 +42,7 @@ import shoal.verticles.store.ShardStore;
 public final class PrefixVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PrefixVerticle.class);
 
-    private static final int MOST_JOBS = 64;
+    private static final int MOST_JOBS = 256;
 
     /** Each holds the pages of its prompt in memory until it is written. */
     private static final int MOST_WRITES = 4;
@@ -53,12 +53,16 @@ public final class PrefixVerticle extends VerticleBase {
     private final ShardStore store;
     private final PrefixStore shelf;
     private Loans loans;
+    private BackupMirrors mirrors;
     private WorkerExecutor readers;
     private WorkerExecutor writer;
     private PageTransfers transfers;
     private int jobs;
 
     private int writes;
+
+    /** @param isRecent whether it takes {@link KvMessage}s */
+    private record Asker(NodeId coordinator, CacheOwner owner, boolean isRecent, QuestionProgress progress) {}
 
     @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
     public PrefixVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store, PrefixStore shelf) {
@@ -76,6 +80,7 @@ public final class PrefixVerticle extends VerticleBase {
         transfers =
                 new PageTransfers(peers, readers, CacheType.of(profile.compute().cache()));
         loans = new Loans(context, peers, bus, store, shelf, readers);
+        mirrors = new BackupMirrors(vertx, shelf, profile.compute().cache());
         peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));
         // They may stem from an earlier run, in which nobody noticed the damage.
         bus.listen(Addresses.FILE_DAMAGED, _ -> purge(_ -> true));
@@ -119,30 +124,62 @@ public final class PrefixVerticle extends VerticleBase {
             return;
         }
         jobs++;
-        Future.succeededFuture()
-                .compose(_ -> PageMessage.isIn(frame)
-                        ? answer(PageMessage.of(frame), stream.peer().id()).map(PageMessage::toFrame)
-                        : answer(PrefixMessage.of(frame), stream.peer().id(), shelf.owner(scope))
-                                .map(PrefixMessage::toFrame))
-                .onComplete(_ -> jobs--)
+        var asker = new Asker(stream.peer().id(), shelf.owner(scope), scope != null, new QuestionProgress());
+        Future<Frame> answered = Future.succeededFuture().compose(_ -> answer(frame, asker));
+        if (asker.isRecent()) {
+            asker.progress().tell(stream, answered);
+        }
+        answered.onComplete(_ -> jobs--)
                 .onSuccess(answer -> stream.send(answer).onComplete(_ -> stream.end()))
                 .onFailure(failure -> refuse(stream, failure));
     }
 
-    private Future<PageMessage> answer(PageMessage question, NodeId coordinator) {
+    private Future<Frame> answer(Frame question, Asker asker) {
+        if (KvMessage.isIn(question)) {
+            return answer(KvMessage.of(question), asker).map(_ -> new PrefixMessage.Done().toFrame());
+        }
+        return PageMessage.isIn(question)
+                ? answer(PageMessage.of(question), asker).map(PageMessage::toFrame)
+                : answer(PrefixMessage.of(question), asker).map(PrefixMessage::toFrame);
+    }
+
+    private Future<?> answer(KvMessage question, Asker asker) {
+        return switch (question) {
+            case KvMessage.MirrorBackup wish ->
+                bus.ask(Addresses.SPARE_BACKUPS, true)
+                        .compose(backups -> mirrors.mirror(wish, backups, asker.owner(), asker.progress()));
+            case KvMessage.Renew(Hash256 root) -> {
+                loans.renew(root);
+                yield Future.succeededFuture();
+            }
+            case KvMessage.Scoped _, KvMessage.Working _, KvMessage.BeginBackup _, KvMessage.Window _ ->
+                Future.failedFuture("that is no question");
+        };
+    }
+
+    private Future<PageMessage> answer(PageMessage question, Asker asker) {
         return switch (question) {
             case PageMessage.Offer offer ->
-                sessions(offer.place(), coordinator).compose(stage -> transfers.offer(offer, stage));
+                sessions(offer.place(), asker.coordinator()).compose(stage -> transfers.offer(offer, stage));
             case PageMessage.Append append ->
-                sessions(append.place(), coordinator).compose(stage -> transfers.append(append, stage));
+                sessions(append.place(), asker.coordinator())
+                        .compose(stage -> transfers.append(append, stage, asker.progress()::advanced));
             case PageMessage.Take _, PageMessage.Bytes _, PageMessage.Done _ ->
                 Future.failedFuture("that is no question");
         };
     }
 
-    private Future<? extends PrefixMessage> answer(PrefixMessage question, NodeId coordinator, CacheOwner owner) {
+    private Future<? extends PrefixMessage> answer(PrefixMessage question, Asker asker) {
+        CacheOwner owner = asker.owner();
+        if (question instanceof PrefixMessage.Keep
+                || question instanceof PrefixMessage.Lend
+                || question instanceof PrefixMessage.LendRest) {
+            asker.progress().steady();
+        }
         return switch (question) {
-            case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject(), false), false);
+            case PrefixMessage.Find find ->
+                mirrors.flush(find.subject())
+                        .compose(_ -> readers.executeBlocking(() -> find(find.subject(), false), false));
             case PrefixMessage.FindMade find -> readers.executeBlocking(() -> find(find.subject(), true), false);
             case PrefixMessage.Lend(var subject, LayerRange layers) ->
                 loans.lend(kind(subject), subject.pages(), layers, 0, owner);
@@ -162,7 +199,8 @@ public final class PrefixVerticle extends VerticleBase {
                 loans.fetch(
                                 loan,
                                 new KeptFiles.Wish(
-                                        kind(subject), subject.pages(), layers, owner, KeptFiles.Purpose.MIRROR))
+                                        kind(subject), subject.pages(), layers, owner, KeptFiles.Purpose.MIRROR),
+                                asker.progress())
                         .onSuccess(_ -> LOG.info(
                                 "layers {}: another node's prefix of {} tokens has its second copy here",
                                 layers,
@@ -171,11 +209,13 @@ public final class PrefixVerticle extends VerticleBase {
             case PrefixMessage.Purge purge -> purge(purge.model()::equals);
             case PrefixMessage.Return back -> loans.end(back.piecesRoot()).map(new PrefixMessage.Done());
             case PrefixMessage.Restore restore ->
-                sessions(restore.place(), coordinator)
-                        .compose(stage -> restore(restore, stage, owner))
-                        .map(new PrefixMessage.Done());
+                sessions(restore.place(), asker.coordinator())
+                        .compose(stage -> restore(restore, stage, asker)
+                                .compose(_ -> asker.isRecent()
+                                        ? backupAfter(restore, stage)
+                                        : Future.succeededFuture(new PrefixMessage.Done())));
             case PrefixMessage.Keep keep ->
-                sessions(keep.place(), coordinator)
+                sessions(keep.place(), asker.coordinator())
                         .compose(stage -> keep(keep, stage, owner))
                         .map(new PrefixMessage.Done());
             case PrefixMessage.Found _, PrefixMessage.Held _, PrefixMessage.Lent _, PrefixMessage.Done _ ->
@@ -219,7 +259,7 @@ public final class PrefixVerticle extends VerticleBase {
                 subject.pages().positions());
     }
 
-    private Future<?> restore(PrefixMessage.Restore restore, StageSessions stage, CacheOwner owner) {
+    private Future<?> restore(PrefixMessage.Restore restore, StageSessions stage, Asker asker) {
         PrefixMessage.Subject subject = restore.subject();
         LayerRange layers = stage.shared().stage().range();
         long begun = System.nanoTime();
@@ -227,7 +267,12 @@ public final class PrefixVerticle extends VerticleBase {
                         .map(loan -> loans.fetch(
                                 loan,
                                 new KeptFiles.Wish(
-                                        kind(subject), subject.pages(), layers, owner, KeptFiles.Purpose.FIRST_COPY)))
+                                        kind(subject),
+                                        subject.pages(),
+                                        layers,
+                                        asker.owner(),
+                                        KeptFiles.Purpose.FIRST_COPY),
+                                asker.progress()))
                         .toList())
                 .compose(_ -> onReader(() -> {
                     Bounds.requireRange(
@@ -235,7 +280,13 @@ public final class PrefixVerticle extends VerticleBase {
                             subject.pages().positions(),
                             1,
                             stage.shared().stage().contextLength());
-                    stage.adopt(restore.place().session(), shelf.load(kind(subject), subject.pages(), stage.shared()));
+                    stage.adopt(
+                            restore.place().session(),
+                            shelf.load(
+                                    kind(subject),
+                                    subject.pages(),
+                                    stage.shared(),
+                                    asker.progress().step(subject.pages().positions())::accept));
                 }))
                 .onSuccess(_ -> LOG.info(
                         "layers {}: {} tokens of a kept prefix came from {} in {} ms",
@@ -245,6 +296,19 @@ public final class PrefixVerticle extends VerticleBase {
                                 ? "this disk"
                                 : "node " + restore.loans().getFirst().lender().toShortHex(),
                         (System.nanoTime() - begun) / 1_000_000));
+    }
+
+    /** How far this node's KV backup continues what it has restored. */
+    private Future<PrefixMessage> backupAfter(PrefixMessage.Restore restore, StageSessions stage) {
+        PrefixMessage.Place place = restore.place();
+        return bus.ask(Addresses.SPARE_BACKUPS, true)
+                .compose(backups -> readers.executeBlocking(
+                        () -> new PrefixMessage.Held(backups.reach(
+                                place.pipeline(),
+                                stage.shared().stage().range(),
+                                place.session(),
+                                restore.subject().pages().positions())),
+                        false));
     }
 
     /** The fork is made at once, because the session may end before the writer is free. */

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -89,6 +90,16 @@ class KvBackupStoreTest {
         return new Frame.KeyValues(7, Hash256.ZERO, LAYERS, session, first, positions, "order", ByteBuffer.wrap(pages));
     }
 
+    private static SequenceMemory take(
+            KvBackupStore shelf, Stage of, Predicate<NodeId> senders, long session, int positions) {
+        SequenceMemory memory = of.openSequence();
+        if (shelf.take(7, of, senders, session, positions, memory)) {
+            return memory;
+        }
+        memory.close();
+        return null;
+    }
+
     /** To the last bit, though they came in parts. */
     @Test
     void whatIsTakenUpIsWhatWasComputed() {
@@ -99,15 +110,15 @@ class KvBackupStoreTest {
             assertEquals(Map.of(5L, 64), shelf.held(7, stage, SENDER::equals).positions());
             assertTrue(shelf.held(7, stage, SENDER::equals).nanosPerPosition() > 0, "measured");
             assertEquals(Map.of(), shelf.held(8, stage, SENDER::equals).positions(), "of another pipeline");
-            assertNull(shelf.take(7, stage, _ -> false, 5, 48), "of another sender");
-            assertNull(shelf.take(7, stage, SENDER::equals, 5, 65), "more than is here");
-            try (SequenceMemory taken = shelf.take(7, stage, SENDER::equals, 5, 48)) {
+            assertNull(take(shelf, stage, _ -> false, 5, 48), "of another sender");
+            assertNull(take(shelf, stage, SENDER::equals, 5, 65), "more than is here");
+            try (SequenceMemory taken = take(shelf, stage, SENDER::equals, 5, 48)) {
                 assertNotNull(taken);
                 assertEquals(48, taken.length());
                 assertArrayEquals(bytes(memory, 0, 48), bytes(taken, 0, 48));
             }
             assertEquals(0, shelf.sizeBytes());
-            assertNull(shelf.take(7, stage, SENDER::equals, 5, 16), "it was taken");
+            assertNull(take(shelf, stage, SENDER::equals, 5, 16), "it was taken");
         }
     }
 
@@ -216,8 +227,8 @@ class KvBackupStoreTest {
                             shelf.held(7, recurrent, SENDER::equals).positions());
                     assertEquals(room * state.length, shelf.sizeBytes());
                     shelf.put(recurrent, SENDER, part.apply(512, half));
-                    assertNull(shelf.take(7, recurrent, SENDER::equals, 5, 256));
-                    try (SequenceMemory taken = shelf.take(7, recurrent, SENDER::equals, 5, 512)) {
+                    assertNull(take(shelf, recurrent, SENDER::equals, 5, 256));
+                    try (SequenceMemory taken = take(shelf, recurrent, SENDER::equals, 5, 512)) {
                         var back = new byte[state.length];
                         taken.copySnapshotTo(512, MemorySegment.ofArray(back));
                         assertArrayEquals(state, back);

@@ -24,6 +24,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.pipeline.CopiedPages;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Scheduler.Effect;
@@ -122,7 +123,9 @@ final class StageLoop implements AutoCloseable {
     private PipelineStage fresh(int stage) {
         KvBackupStore shelf = shelves[stage];
         shelves[stage] = new KvBackupStore(copyBytes);
-        return new PipelineStage(layers.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
+        var made = new PipelineStage(layers.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
+        made.copyAnew(true);
+        return made;
     }
 
     private void join(Set<Integer> fresh, Map<Integer, CopiedPages> copies) {
@@ -293,16 +296,26 @@ final class StageLoop implements AutoCloseable {
 
     /** What is new goes to the node that stands by, as the wire has it. */
     private void copy(int stage) {
-        for (Frame pages = stages[stage].nextCopy(task(stage), "order");
-                pages != null;
-                pages = stages[stage].nextCopy(task(stage), "order")) {
-            new FrameDecoder(StreamKind.STAGE).feed(ByteBuffer.wrap(FrameEncoder.toBytes(pages)), frame -> {
-                if (frame instanceof Frame.SnapshotPart part) {
-                    shelves[stage].put(layers.get(stage), new NodeId(Hash256.ZERO), part);
-                } else {
-                    shelves[stage].put(layers.get(stage), new NodeId(Hash256.ZERO), (Frame.KeyValues) frame);
-                }
-            });
+        var decoder = new FrameDecoder(StreamKind.STAGE);
+        for (List<Frame> frames;
+                !(frames = stages[stage].nextCopies(task(stage), "order", 1).frames()).isEmpty(); ) {
+            frames.forEach(
+                    sent -> decoder.feed(ByteBuffer.wrap(FrameEncoder.toBytes(sent)), frame -> shelve(stage, frame)));
+        }
+    }
+
+    private void shelve(int stage, Frame frame) {
+        var sender = new NodeId(Hash256.ZERO);
+        switch (frame) {
+            case Frame.SnapshotPart part -> shelves[stage].put(layers.get(stage), sender, part);
+            case Frame.KeyValues pages -> shelves[stage].put(layers.get(stage), sender, pages);
+            case Frame.Release release -> shelves[stage].release(release, sender::equals);
+            default ->
+                shelves[stage].begin(
+                        layers.get(stage),
+                        sender,
+                        (KvMessage.BeginBackup) KvMessage.of(frame),
+                        stages[stage].copies()::take);
         }
     }
 

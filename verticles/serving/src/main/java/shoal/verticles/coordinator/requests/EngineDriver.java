@@ -25,7 +25,7 @@ import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;
 import shoal.verticles.coordinator.model.DraftThread;
 import shoal.verticles.coordinator.nodes.StageStreams;
-import shoal.verticles.coordinator.prefixes.DiskPrefixes;
+import shoal.verticles.coordinator.prefixes.KvStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.environment.LogSettings;
 import shoal.verticles.trace.Tracer;
@@ -39,7 +39,7 @@ public final class EngineDriver {
     private final CoordinatorDriver driver;
     private final StageStreams stages;
     private final Audits audits;
-    private final DiskPrefixes prefixes;
+    private final KvStreams prefixes;
     private final ExpertPrediction prediction;
     private final Tracer tracer;
     private final Map<Long, Submitted> submitted = new HashMap<>();
@@ -55,7 +55,7 @@ public final class EngineDriver {
             CoordinatorDriver driver,
             StageStreams stages,
             Audits audits,
-            DiskPrefixes prefixes,
+            KvStreams prefixes,
             ExpertPrediction prediction,
             DraftThread drafts,
             Tracer tracer) {
@@ -115,9 +115,6 @@ public final class EngineDriver {
             case EngineEffect.Draft question ->
                 drafts.ask(question, driver.knownModel().tokenizer(), proposals -> answer(question, proposals));
             case EngineEffect.Experts(Frame.ExpertReport report) -> prediction.hear(report);
-            case EngineEffect.RestorePrefix wish -> prefixes.restore(wish).onSuccess(driver::feed);
-            case EngineEffect.KeepPrefix wish -> prefixes.keep(wish);
-            case EngineEffect.CopyPages wish -> prefixes.copy(wish).onSuccess(driver::feed);
             case EngineEffect.PurgePrefixes() -> prefixes.purge();
             case EngineEffect.BeginAudit wish -> audits.begin(wish);
             case EngineEffect.Check wish -> audits.check(wish);
@@ -126,6 +123,9 @@ public final class EngineDriver {
             case EngineEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
             case EngineEffect.Replicate _,
+                    EngineEffect.RestorePrefix _,
+                    EngineEffect.KeepPrefix _,
+                    EngineEffect.CopyPages _,
                     EngineEffect.DropFollower _,
                     EngineEffect.Slow _,
                     EngineEffect.Proven _,
@@ -174,8 +174,6 @@ public final class EngineDriver {
             case EngineEffect.BeginAudit wish -> driver.feed(new EngineInput.AuditBegun(wish.session()));
             case EngineEffect.Check wish ->
                 driver.feed(new EngineInput.Checked(wish, new CheckOutcome.Unclear(message, List.of())));
-            case EngineEffect.RestorePrefix(EngineEffect.Prefix prefix, int _, int _) ->
-                driver.feed(new EngineInput.Restored(prefix.engine(), prefix.session(), -1));
             case EngineEffect.Draft question -> answer(question, List.of());
             default -> {} // Nothing waits for these.
         }

@@ -1,4 +1,4 @@
-package shoal.bridge.prefix;
+package shoal.bridge.internal.prefix;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -9,9 +9,9 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.codec.prefix.PageHashes;
 
 /** One buffer through which a sequence's pages pass, a few at a time. */
-final class PageRuns {
+public final class PageRuns {
     /** Copying so much holds up a stage for about a millisecond. */
-    static final long RUN_BYTES = 4 << 20;
+    public static final long RUN_BYTES = 4 << 20;
 
     private static final long MOST_RUN_BYTES = 16 * RUN_BYTES;
     private static final long LONG_WAIT_NANOS = 100_000_000;
@@ -21,26 +21,24 @@ final class PageRuns {
     private int positions;
     private MemorySegment buffer;
 
-    PageRuns(CacheShape shape, Arena arena) {
+    public PageRuns(CacheShape shape, Arena arena) {
         this(shape, CacheShape.PAGE_POSITIONS * Math.clamp(RUN_BYTES / Math.max(1, shape.pageBytes()), 1, 1024), arena);
     }
 
-    PageRuns(CacheShape shape, int positions, Arena arena) {
+    public PageRuns(CacheShape shape, int positions, Arena arena) {
         this.shape = shape;
         this.arena = arena;
         this.positions = positions;
         buffer = arena.allocate(KeyValuePages.sealedBytes(shape, positions), 64);
     }
 
-    int positions() {
+    public int positions() {
         return positions;
     }
 
-    /** Copies a run in the stage's next turn. Between a prompt's long chunks turns are rare, so runs grow there. */
-    void inTurn(SharedStage shared, Runnable copy) {
-        long begun = System.nanoTime();
-        shared.run(copy);
-        if (System.nanoTime() - begun > LONG_WAIT_NANOS
+    /** A run was copied in this time. Between a prompt's long chunks a stage's turns are rare, so runs grow there. */
+    void took(long nanos) {
+        if (nanos > LONG_WAIT_NANOS
                 && positions < PageHashes.MAX_POSITIONS
                 && 4 * positions * shape.bytesPerPosition() <= MOST_RUN_BYTES) {
             positions *= 4;
@@ -49,19 +47,19 @@ final class PageRuns {
     }
 
     /** Room for the run that begins at a position; it is valid until the next call. */
-    KeyValuePages at(int first, int end) {
+    public KeyValuePages at(int first, int end) {
         int count = Math.min(positions, end - first);
         return KeyValuePages.in(buffer.asSlice(0, KeyValuePages.sealedBytes(shape, count)), shape, first, count);
     }
 
-    static int[] pagedParts(CacheShape shape) {
+    public static int[] pagedParts(CacheShape shape) {
         return IntStream.range(0, shape.parts().size())
                 .filter(part -> shape.part(part).pool() == CachePart.Pool.PAGES)
                 .toArray();
     }
 
     /** One part's bytes within a snapshot. */
-    static MemorySegment snapshotOf(CacheShape shape, int part, MemorySegment snapshot) {
+    public static MemorySegment snapshotOf(CacheShape shape, int part, MemorySegment snapshot) {
         long offset = shape.parts().stream()
                 .limit(part)
                 .mapToLong(before -> before.snapshotBytes(shape.type()))

@@ -1,0 +1,105 @@
+package shoal.verticles.inferencestage;
+
+import java.time.Duration;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.Stage;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.peer.FrameStream;
+
+/** A spare's end of one stream of KV backups. On that stream's context. */
+final class KvBackupReceiver {
+    /** A failover has taken a lost stage's backups up by then, and nobody else will release them. */
+    private static final long EXPIRY_MILLIS = Duration.ofMinutes(10).toMillis();
+
+    private final FrameStream stream;
+    private final StageHost host;
+    private final ComputeThread compute;
+    private final KvBackupStore store;
+    private final Consumer<KvMessage.Window> tell;
+    private @Nullable BackupSource source;
+
+    KvBackupReceiver(FrameStream stream, StageHost host, ComputeThread compute, KvBackupStore store) {
+        this.stream = stream;
+        this.host = host;
+        this.compute = compute;
+        this.store = store;
+        tell = window -> stream.context().runOnContext(_ -> stream.send(window.toFrame()));
+    }
+
+    /**
+     * Returns false for a frame that is no part of a backup.
+     *
+     * @param done runs once the bytes of any other are not needed any more
+     */
+    boolean take(Frame frame, Runnable done) {
+        NodeId sender = stream.peer().id();
+        if (frame instanceof Frame.KeyValues pages) {
+            shelve(pages.shard(), pages.layers(), pages.order(), done, stage -> store.put(stage, sender, pages));
+        } else if (frame instanceof Frame.SnapshotPart part) {
+            shelve(part.shard(), part.layers(), part.order(), done, stage -> store.put(stage, sender, part));
+        } else if (KvMessage.isIn(frame) && KvMessage.of(frame) instanceof KvMessage.BeginBackup begin) {
+            done.run();
+            begin(begin, sender);
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    /** A greeting that comes before the layers is no reason to refuse the stream. */
+    private void begin(KvMessage.BeginBackup begin, NodeId sender) {
+        var named = new BackupSource(begin.pipeline(), begin.layers(), sender);
+        if (source != null && !source.equals(named)) {
+            stream.refuse(ErrorCode.MALFORMED, "a stream carries the KV backups of one stage");
+        } else if (begin.session() != 0 || host.find(begin.shard(), begin.layers()) != null) {
+            source = named;
+            shelve(
+                    begin.shard(),
+                    begin.layers(),
+                    begin.order(),
+                    () -> {},
+                    stage -> store.begin(stage, sender, begin, tell));
+        }
+    }
+
+    /** Backups from kernels that sum in another order are refused. */
+    private void shelve(Hash256 shard, LayerRange layers, String order, Runnable done, Consumer<Stage> put) {
+        Stage stage = host.find(shard, layers);
+        if (stage == null || !order.equals(host.order())) {
+            done.run();
+            stream.refuse(
+                    ErrorCode.UNSUPPORTED,
+                    stage == null
+                            ? "layers " + layers + " are not loaded here"
+                            : "numbers are added in the order " + host.order() + " here, not " + order);
+            return;
+        }
+        compute.run(() -> {
+                    if (host.isOpen(stage)) {
+                        put.accept(stage);
+                    }
+                    return null;
+                })
+                .onComplete(_ -> done.run())
+                .onFailure(failure -> stream.refuse(
+                        ErrorCode.MALFORMED,
+                        Bounds.abridge(String.valueOf(failure.getMessage()), Frame.MAX_MESSAGE_CHARACTERS)));
+    }
+
+    /** The stage sends nothing more. */
+    void end() {
+        if (source instanceof BackupSource ended) {
+            source = null;
+            compute.execute(() -> store.disconnected(tell));
+            stream.context().owner().setTimer(EXPIRY_MILLIS, _ -> compute.execute(() -> store.expire(ended)));
+        }
+    }
+}
