@@ -185,7 +185,7 @@ read 128-192""", workUntil("read 128"));
         assertEquals(1 + 3 * 2 * 32 * 0.004, secondsLeft(), 0.01);
         assertEquals("read 64-128", after(2));
         assertEquals(
-                "the stages read prompts without their spares for now: a node has not answered; close b; close a",
+                "the stages read prompts without their spares for now: a node has not answered; close b; close a; keep as cpu at [b]",
                 backUntil("close").replaceFirst("read .*?; ", ""));
     }
 

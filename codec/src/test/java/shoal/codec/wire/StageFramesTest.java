@@ -20,6 +20,9 @@ class StageFramesTest {
                         .filter(type -> type != FrameType.REFUSED && type.isAllowedOn(StreamKind.STAGE))
                         // Slices only carry other frames, whose senders are checked when these are whole.
                         .filter(type -> type != FrameType.COPY_SLICE && type != FrameType.SLICE_TAKEN)
+                        // A spare keeps the messages about each sender's backups apart, and a stage hears only its own
+                        // spare.
+                        .filter(type -> type != FrameType.PREFIX)
                         .map(type -> type.name().replace("_", ""))
                         .collect(Collectors.toSet()),
                 sorted);
