@@ -69,10 +69,11 @@ final class Peer implements AutoCloseable {
         profile = reader.read();
         try {
             store = ShardStore.open(root, BlockHasher.plain());
+            store.limit(profile.store().quotaBytes());
         } catch (IOException failure) {
             throw new UncheckedIOException(failure);
         }
-        store.limit(profile.store().quotaBytes());
+
         endpoint = await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),

@@ -284,9 +284,9 @@ class StageNodeTest {
                 .connect(spare.endpoint.contact())
                 .compose(peer -> peer.open(StreamKind.STAGE))
                 .compose(real -> {
-                    var stream =
-                            new KvBackupStream(first.endpoint.vertx(), acrossNetwork(real, sent), _ -> {}, () -> {});
-                    return Future.all(frames.stream().map(stream::send).toList());
+                    var stream = new KvBackupStream(
+                            first.endpoint.vertx(), acrossNetwork(real, sent), _ -> {}, _ -> {}, () -> {});
+                    return stream.send(List.copyOf(frames));
                 }));
         assertEquals(Set.of(FrameType.COPY_SLICE), sent);
         assertEquals(
