@@ -36,6 +36,10 @@ class SliceSnapshotsTest {
     @Test
     void aParentKeepsItsSnapshotsUntilItsChildHasForked() {
         haveRoomFor(9);
+        Sequence child = Sequences.sequence(40);
+        child.parent = sequence;
+        child.cached = 16;
+        admitted.active().add(child);
         sequence.children = 1;
         assertEquals(
                 List.of(16, 32),

@@ -1,6 +1,7 @@
 package shoal.verticles.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.LayerRange;
+import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameType;
@@ -27,8 +29,13 @@ class PrivateSwarmTest {
     /** The links are slow enough for drafts. */
     private static final int DELAY_MILLIS = 8;
 
-    private static final Set<FrameType> WITHOUT_TOKENS =
-            Set.of(FrameType.ACTIVATION, FrameType.REPLAY, FrameType.RELEASE, FrameType.COPY_TO, FrameType.KEY_VALUES);
+    private static final Set<FrameType> WITHOUT_TOKENS = Set.of(
+            FrameType.ACTIVATION,
+            FrameType.REPLAY,
+            FrameType.RELEASE,
+            FrameType.COPY_TO,
+            FrameType.KEY_VALUES,
+            FrameType.PREFIX);
 
     @TempDir
     Path directory;
@@ -113,6 +120,7 @@ class PrivateSwarmTest {
                     slices.addAll(rows.head().slices());
                 }
                 case Frame.Replay(BatchHead head) -> slices.addAll(head.slices());
+                case Frame.Prefix _ -> assertInstanceOf(KvMessage.BeginBackup.class, KvMessage.of(frame));
                 case Frame.KeyValues pages -> assertEquals(new LayerRange(1, 6), pages.layers());
                 default -> {}
             }
