@@ -109,7 +109,7 @@ public final class Addresses {
     /** A machine answers true once its records are in step with those of this member. */
     public static final Ask<NodeId, Boolean> EXCHANGE_RECORDS = new Ask<>("local.exchange-records");
 
-    /** Tells a machine's coordinators the scopes whose KV caches have to go. */
+    /** Tells a machine's coordinators and its node the scopes whose KV caches have to go. */
     public static final Topic<Predicate<String>> CACHES_CLEARED = new Topic<>("local.caches-cleared");
 
     /** A machine answers true when it is done. */

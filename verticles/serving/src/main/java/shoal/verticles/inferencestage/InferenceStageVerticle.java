@@ -144,6 +144,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                         .onFailure(this::endIfLost)
                         .map(shard -> new Local.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
         bus.listen(Addresses.FILE_DAMAGED, this::damaged);
+        bus.listen(Addresses.CACHES_CLEARED, _ -> compute.execute(shelf::dropOrphans));
         followDraftModels();
         bus.answerLocally(Addresses.CLOSE_STAGE, this::closeStage);
         bus.answerLocally(Addresses.EXECUTE_TASK, this::executeTask);

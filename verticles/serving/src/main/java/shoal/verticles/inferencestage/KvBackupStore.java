@@ -310,6 +310,11 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
         drop(each -> each.equals(source) && !shelf.isConnected(source));
     }
 
+    /** A cache was cleared. No stage will release the backups of those that are gone, and they name no person. */
+    synchronized void dropOrphans() {
+        drop(source -> !shelf.isConnected(source));
+    }
+
     private void drop(Predicate<BackupSource> sources) {
         shelf.keys().stream().filter(key -> sources.test(key.source())).forEach(shelf::release);
         stages.keySet().removeIf(sources);

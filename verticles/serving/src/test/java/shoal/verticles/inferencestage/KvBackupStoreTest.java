@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -36,6 +37,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.wire.Frame;
 import shoal.verticles.TinyModels;
 
@@ -239,6 +241,21 @@ class KvBackupStoreTest {
             }
             assertThrows(
                     MalformedException.class, () -> new KvBackupStore(half).put(recurrent, SENDER, part.apply(256, 0)));
+        }
+    }
+
+    @Test
+    void aClearingDropsTheBackupsOfAStageThatIsGone() {
+        try (var shelf = new KvBackupStore(1 << 26);
+                SequenceMemory memory = computed(16)) {
+            Consumer<KvMessage.Window> line = _ -> {};
+            shelf.begin(stage, SENDER, new KvMessage.BeginBackup(7, Hash256.ZERO, LAYERS, "order", 5, 0, 0), line);
+            shelf.put(stage, SENDER, frame(5, 0, 16, bytes(memory, 0, 16)));
+            shelf.dropOrphans();
+            assertTrue(shelf.sizeBytes() > 0);
+            shelf.disconnected(line);
+            shelf.dropOrphans();
+            assertEquals(0, shelf.sizeBytes());
         }
     }
 }
