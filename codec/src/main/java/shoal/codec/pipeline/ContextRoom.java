@@ -23,6 +23,9 @@ final class ContextRoom {
     /** Whether an answer lacks room, and the nodes that compute have not been looked at for spares since. */
     private boolean isOutgrown;
 
+    /** Whether an answer lacks room, and the search for a better placement has not ended since. */
+    private boolean awaitsSearch;
+
     private boolean dropsSpares;
 
     private UpkeepInput.@Nullable Offered offered;
@@ -50,6 +53,19 @@ final class ContextRoom {
 
     void outgrown() {
         isOutgrown = true;
+        awaitsSearch = true;
+    }
+
+    /**
+     * A search has asked the nodes what they hold. Their stages may have made their offers beside layers that a rival coordinator had
+     * ordered. So an answer that lacks room gets a second look.
+     */
+    void searched() {
+        if (awaitsSearch && routes.job == null) {
+            awaitsSearch = false;
+            isOutgrown = turn.answers() > 0;
+            offeredBesideOldLayers |= isOutgrown;
+        }
     }
 
     /** Other models have come or gone. */

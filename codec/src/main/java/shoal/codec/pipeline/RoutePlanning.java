@@ -123,6 +123,7 @@ record RoutePlanning(
         RouteJob planning = routes.job;
         if (rebalancing.isSearch(plan.ticket())) {
             improved(plan);
+            room.searched();
         } else if (planning == null || !planning.awaited.remove(plan.ticket())) {
             return false;
         } else if (!isPossible(plan)) {

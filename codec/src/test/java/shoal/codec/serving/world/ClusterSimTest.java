@@ -76,7 +76,9 @@ class ClusterSimTest {
                 1013,
                 910076,
                 910702,
-                911586
+                911586,
+                7001763,
+                7001850
             })
     @Tag("deep")
     void everyPromiseHoldsAtRealSize(long seed) {
