@@ -49,7 +49,7 @@ final class SpareMirrorStoryTest {
     }
 
     private void play(String like) throws Exception {
-        try (Testbed testbed = Checkout.story(directory)
+        try (Testbed testbed = Checkout.storyWithLinks(directory)
                 .withOptions(
                         "--log-level=info",
                         "--set=coordinator.groups=never",
