@@ -28,14 +28,14 @@ final class SpareMirrorStoryTest {
 
     @Test
     void theSpareGoesOnFromItsDiskAndItsBackup() throws Exception {
-        play("llama-tiny");
+        play("llama-tiny", 1536, 0);
     }
 
     @Test
     @Tag("deep")
     @Tag("agent")
     void soDoesOneWithRecurrentLayers() throws Exception {
-        play("qwen35-tiny");
+        play("qwen35-tiny", 512, 125_952);
     }
 
     private static JsonNode ask(Computer machine) {
@@ -48,7 +48,8 @@ final class SpareMirrorStoryTest {
         return answer.path("choices");
     }
 
-    private void play(String like) throws Exception {
+    /** The spare's memory holds 1,400 positions and one snapshot. */
+    private void play(String like, int positionBytes, int snapshotBytes) throws Exception {
         try (Testbed testbed = Checkout.storyWithLinks(directory)
                 .withOptions(
                         "--log-level=info",
@@ -58,10 +59,7 @@ final class SpareMirrorStoryTest {
             Computer desk = testbed.on("desk");
             desk.command("make-model", "--like", like, "--type", "Q8_0", "--out", "m.gguf");
             Path model = desk.home.resolve("m.gguf");
-            JsonNode sizes = Checkout.JSON.readTree(desk.command("inspect", "m.gguf", "--json"));
-            String room = "--set=compute.copyBytes="
-                    + (1400 * sizes.findValue("cache_bytes_per_token").asLong()
-                            + 2 * sizes.findValue("snapshot_bytes").asLong());
+            String room = "--set=compute.copyBytes=" + (1400 * positionBytes + snapshotBytes);
             desk.up(model.toString(), "--set=compute.memoryBytes=1000", "--set=coordinator.placedFor=1");
             Computer attic = testbed.on("attic").join(desk.invitation("--no-standby"), room);
             Computer laptop = testbed.on("laptop")
