@@ -111,10 +111,22 @@ final class MirrorJob {
                 () -> transfers.queue.add(
                         TransferQueue.Kind.MIRROR_LOAN,
                         "",
-                        left -> askLack(query.subject().upTo(length), () -> {
+                        left -> sendUnlessHeld(query.subject().upTo(length), () -> {
                             left.run();
                             extend(lengths);
                         })));
+    }
+
+    /** Another sequence's job may have brought the same snapshot while this one waited. */
+    private void sendUnlessHeld(PrefixMessage.Subject subject, Runnable then) {
+        questions.find(mirror, prefix.scope(), query, _ -> {
+            int held = transfers.directory.longest(mirror, new KvDirectory.Query(subject, false), stage.layers());
+            if (held < subject.pages().positions()) {
+                askLack(subject, then);
+            } else {
+                then.run();
+            }
+        });
     }
 
     private void askLack(PrefixMessage.Subject subject, Runnable then) {

@@ -69,17 +69,18 @@ final class AgentStoryTest {
     @Tag("deep")
     @Tag("agent")
     void twoMachinesReadAPromptOnceAndGiveTheBitsOfOne() throws Exception {
-        readTogether("qwen2-0.5b");
+        readTogether("qwen2-0.5b", 2096);
     }
 
     @Test
     @Tag("deep")
     @Tag("agent")
     void aRecurrentStateTravelsWithThePages() throws Exception {
-        readTogether("qwen35-0.8b");
+        readTogether("qwen35-0.8b", 2080);
     }
 
-    private void readTogether(String like) throws Exception {
+    /** @param kept of the second prompt: up to its last whole page, or its last snapshot */
+    private void readTogether(String like, int kept) throws Exception {
         var desk = testbed.on("desk");
         String model = model(desk, like);
         var alone = testbed.on("alone").up(model).awaitLine("ready on ");
@@ -101,7 +102,7 @@ final class AgentStoryTest {
 
         Testbed.await(
                 () -> Stream.of(desk, laptop)
-                        .anyMatch(each -> each.machine().output().contains("2096 tokens has its second copy")),
+                        .anyMatch(each -> each.machine().output().contains(kept + " tokens has its second copy")),
                 testbed::said);
         desk.crash();
         JsonNode next = answer(laptop, 2120);
