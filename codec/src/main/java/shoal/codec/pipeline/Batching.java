@@ -10,6 +10,7 @@ import java.util.function.LongToIntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.internal.pipeline.PipelineSpeed;
 import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.wire.Slice;
 
@@ -39,10 +40,9 @@ final class Batching {
     /** Each decode step allows so many tokens of such questions, so that a stream of them starves no other request. */
     private static final int QUESTION_TOKENS_A_STEP = 2;
 
-    /** A crowd's chunks fill a pipeline's idle machines, though unequal ones may then lengthen a step by this factor.  */
-    private static final double FILL = 1.2;
+    /** A pipeline counts as several machines if they can work on so many micro-batches side by side. */
+    private static final double LEAST_PARALLELISM = 1.67;
 
-    private static final int MOST_BACKLOG = 4;
     private static final int MOST_QUESTION_CREDIT = 2 * QUESTION;
 
     private final AdmittedSequences admitted;
@@ -65,8 +65,7 @@ final class Batching {
     private ChunkGrowth growth = new ChunkGrowth();
     private boolean hasPart;
     private double stepMicros;
-    private double lastStepMicros;
-    private boolean hasIdleMachine;
+
     private int unmeasured;
     private int questionCredit = MOST_QUESTION_CREDIT;
     private boolean refillYields;
@@ -127,6 +126,10 @@ final class Batching {
         }
         PartSizing sizing = batch.sequences.getLast().sizing;
         int tokens = batch.slices.getLast().tokenCount();
+        if (crowdedSpeed() instanceof PipelineSpeed speed) {
+            sizing.tookInCrowd(
+                    speed, batch.slices.stream().mapToInt(Slice::tokenCount).sum(), micros);
+        }
         if (batch.slices.size() == 1 && batch.stepMicros == 0) {
             int slowest = Collections.max(busyMicros);
             sizing.tookAlone(tokens, slowest);
@@ -193,8 +196,7 @@ final class Batching {
      *
      * @return false if nothing is ready
      */
-    boolean next(int limit, int inFlight) {
-        hasIdleMachine = inFlight > 0 && inFlight + 1 <= FILL * cost.pipeline.parallelism();
+    boolean next(int limit) {
         return refillYields ? nextWork(limit) || nextRefill() : nextRefill() || nextWork(limit);
     }
 
@@ -319,7 +321,7 @@ final class Batching {
 
     /** In small chunks a question would wait for a dozen steps. Beside answers alone it does so, since one long step misleads their drafting. */
     private boolean goesWhole() {
-        return isCrowdedPipeline() || admitted.active().stream().anyMatch(other -> other.unsent() > QUESTION);
+        return admitted.active().stream().anyMatch(other -> other.unsent() > QUESTION);
     }
 
     /** The tokens of a prompt that may go out now. A fork never waits, since its parent would move on and drop the snapshot. */
@@ -381,32 +383,24 @@ final class Batching {
         if (prompt.size() <= LEAST_CHUNK) {
             return LEAST_CHUNK; // It delays one step, and cutting it up would delay several.
         }
+        if (crowdedSpeed() instanceof PipelineSpeed speed) {
+            stepMicros = 0; // No decode step goes alone to be measured.
+            return prompt.sizing.inCrowd(speed, sequences.size());
+        }
         if (sequences.isEmpty()) {
-            // A micro-batch of its own reads all weights once more, so it needs a machine that no step is waiting for.
-            stepMicros = hasIdleMachine && isCrowdedPipeline() && decoding() > 0 ? lastStepMicros : 0;
-            return stepMicros > 0 ? prompt.sizing.beside(backlog() * stepMicros, 1) : 0;
+            return 0; // A micro-batch of its own would read all weights once more.
         }
         if (stepMicros > 0) {
-            return prompt.sizing.beside(backlog() * stepMicros, sequences.size());
+            return prompt.sizing.beside(stepMicros, sequences.size());
         }
         return unmeasured % MOST_UNMEASURED == 0 ? sequences.size() : 0;
     }
 
-    /**
-     * A crowd on several machines always has some answer running, so its prompts would never get more than two fifths of the time. Their
-     * chunks grow by this factor while they outnumber the answers.
-     */
-    private double backlog() {
-        if (!isCrowdedPipeline()) {
-            return 1;
-        }
-        long prompts = admitted.active().stream().filter(Sequence::isInPrefill).count();
-        return Math.clamp(2.0 * prompts / Math.max(1, decoding()), 1, MOST_BACKLOG);
-    }
-
-    /** Whether so many requests share several machines that throughput counts for more than even steps. */
-    private boolean isCrowdedPipeline() {
-        return admitted.active().size() >= QueueLimits.CROWD && FILL * cost.pipeline.parallelism() >= 2;
+    /** The pipeline's speed, if so many requests share several machines that throughput counts for more than short steps; else null. */
+    private @Nullable PipelineSpeed crowdedSpeed() {
+        return admitted.active().size() >= QueueLimits.CROWD && cost.pipeline.parallelism() >= LEAST_PARALLELISM
+                ? cost.speed()
+                : null;
     }
 
     /** Looks up the time of the chosen decode steps. If none is known, they go without a chunk and are measured. */
@@ -421,7 +415,6 @@ final class Batching {
         }
         if (known > 0) {
             stepMicros = sum / known;
-            lastStepMicros = stepMicros;
             unmeasured = 0;
         } else if (!sequences.isEmpty()) {
             unmeasured++;

@@ -2,6 +2,8 @@ package shoal.codec.pipeline;
 
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.pipeline.PipelineSpeed;
 
 /**
  * Models the cost of a micro-batch in each stage and in the slowest one, and the least time spent on the links between
@@ -59,6 +61,11 @@ final class CostModel {
     /** Whether it has seen enough to be asked. */
     boolean isKnown() {
         return seen >= ENOUGH;
+    }
+
+    /** Null until it is measured. */
+    @Nullable PipelineSpeed speed() {
+        return pipeline.speed(isKnown() ? betweenMicros() : 0);
     }
 
     /** Of each stage, in their order. */

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.internal.pipeline.PipelineSpeed;
+
 /**
  * Sizes the chunks of one prompt by the time that its last chunks took. A token's cost grows with its position, by a
  * factor that depends on the model, the kernels and the cache type, so it is measured at the depth that the prompt has
@@ -26,6 +28,10 @@ final class PartSizing {
      */
     private static final double SLACK = 1.25;
 
+    /** In a crowd, a micro-batch's tokens take this multiple of its fixed time. With more, prompts would end in bursts and leave gaps. */
+    private static final int CROWD_FILL = 3;
+
+    private double crowdTokenMicros;
     private double cheapestTokenMicros = Double.MAX_VALUE;
     private double tokenMicros;
 
@@ -45,6 +51,7 @@ final class PartSizing {
     void inherit(PartSizing parent) {
         cheapestTokenMicros = parent.cheapestTokenMicros;
         tokenMicros = parent.tokenMicros;
+        crowdTokenMicros = parent.crowdTokenMicros;
     }
 
     /** Returns the largest chunk that has its micro-batch to itself. A new request waits for such a chunk. */
@@ -103,5 +110,21 @@ final class PartSizing {
         addedMicros = addedMicros * FORGET + Math.max(0, micros);
         addedTokens = addedTokens * FORGET + tokens;
         lastTokens = tokens;
+    }
+
+    /**
+     * Tokens that fill a micro-batch up to a common budget, as in Sarathi-Serve. In a pipeline short micro-batches queue behind long ones,
+     * so only equal ones keep all machines busy.
+     */
+    int inCrowd(PipelineSpeed speed, int answers) {
+        double budget = CROWD_FILL
+                * (speed.stepMicros() + speed.linkMicros())
+                / Math.max(speed.tokenMicros(), crowdTokenMicros);
+        return Math.clamp(Math.max((long) budget - answers, answers), 1, Batching.MOST_CHUNK);
+    }
+
+    /** @param tokens of the whole micro-batch */
+    void tookInCrowd(PipelineSpeed speed, int tokens, double micros) {
+        crowdTokenMicros = (micros - speed.stepMicros() - speed.linkMicros()) / tokens;
     }
 }

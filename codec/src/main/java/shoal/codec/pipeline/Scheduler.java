@@ -1204,7 +1204,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         int limit = batching.limit();
         int waiting = admitted.queue.size();
         speculation.extend(batching.share(limit), pages.getAsBoolean(), effects);
-        while (stepsUnderWay() < limit && batching.next(limit, underWay.size()) || batching.nextGuesses()) {
+        while (stepsUnderWay() < limit && batching.next(limit) || batching.nextGuesses()) {
             tellReleased(); // This micro-batch may need the released pages.
             dispatch(now, nowNanos);
         }
