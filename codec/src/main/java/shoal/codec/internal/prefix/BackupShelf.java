@@ -107,6 +107,23 @@ public final class BackupShelf<P> {
                 : from;
     }
 
+    /** Asks a running sequence's stage for its pages up to a position. Returns whether they are still to come. */
+    public boolean expect(Key key, int positions) {
+        if (!(backups.get(key) instanceof Backup backup)
+                || !(lines.get(key.source()) instanceof Line line)
+                || !backup.isBegun
+                || backup.isReleased
+                || positions <= backup.end
+                || positions > backup.stored + line.room()) {
+            return false;
+        }
+        if (positions > backup.awaited) {
+            backup.awaited = positions;
+            tell(key, backup);
+        }
+        return true;
+    }
+
     /** Takes a {@link KvMessage.BeginBackup}. */
     public void begin(Key key, long parentSession, int shared, Line line) {
         lines.put(key.source(), line);

@@ -1,6 +1,7 @@
 package shoal.bridge.internal.prefix;
 
 import java.lang.foreign.Arena;
+import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import shoal.bridge.kernel.KeyValuePages;
@@ -21,6 +22,9 @@ public interface SpareBackups {
 
     /** How far a backup continues a session that a stage has restored up to a position; 0 if none does. */
     int reach(long pipeline, LayerRange layers, long session, int from);
+
+    /** Asks a running sequence's stage for its pages up to a position, and waits for them so long at most. */
+    void await(BackupShelf.Key key, int positions, Duration most) throws InterruptedException;
 
     /** The bytes that have arrived so far, which tell that a stage is still sending. */
     long arrivedBytes();

@@ -4,10 +4,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.WeakHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -69,6 +71,14 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
         return arrivedBytes;
     }
 
+    @Override
+    public synchronized void await(Key key, int positions, Duration most) throws InterruptedException {
+        long deadline = System.nanoTime() + most.toNanos();
+        while (shelf.expect(key, positions) && deadline - System.nanoTime() > 0) {
+            TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+        }
+    }
+
     private Key key(long pipeline, Stage stage, NodeId sender, long session) {
         var source = new BackupSource(pipeline, stage.range(), sender);
         if (stages.computeIfAbsent(source, _ -> stage) != stage) {
@@ -127,6 +137,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
                     MemorySegment own = arena.allocate(sent.byteSize(), 64).copyFrom(sent);
                     return new Pages(KeyValuePages.in(own, whole.shape(), whole.first(), whole.positions()), arena);
                 });
+        notifyAll();
     }
 
     /**

@@ -1,6 +1,7 @@
 package shoal.verticles.prefix;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
@@ -15,10 +16,13 @@ import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.StateKind;
 
-/** Finds a seed's pages in this node's KV backups and on its disk. It waits for none that are on their way. Blocking. */
+/** Finds a seed's pages in this node's KV backups and on its disk. Blocking. */
 record OwnPages(KvMessage.Seed seed, StateKind kind, SpareBackups backups, PrefixStore files)
         implements PageTransfers.Held {
     private static final Logger LOG = LoggerFactory.getLogger(OwnPages.class);
+
+    /** What the backup brings within this time travels once. It carries all layers, so on a slow link a section gets its own sooner. */
+    private static final Duration BACKUP_WAIT = Duration.ofMillis(500);
 
     @Override
     public int fill(PageMessage.Source source, KeyValuePages pages) {
@@ -27,11 +31,14 @@ record OwnPages(KvMessage.Seed seed, StateKind kind, SpareBackups backups, Prefi
         int from = pages.first();
         int end = from;
         try {
+            backups.await(key, from + pages.positions(), BACKUP_WAIT);
             end = fromBackup(key, layers, pages, from);
             if (end == from) {
                 end = fromBackup(
                         key, layers, pages, files.read(kind, seed.subject().pages(), layers, pages));
             }
+        } catch (InterruptedException stopping) {
+            Thread.currentThread().interrupt();
         } catch (IOException unreadable) {
             LOG.warn("layers {}: a kept prefix is not read, so its pages travel: {}", layers, unreadable.getMessage());
         }

@@ -13,9 +13,11 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.Executors;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -37,6 +39,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.prefix.BackupShelf;
+import shoal.codec.internal.prefix.BackupSource;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.wire.Frame;
 import shoal.verticles.TinyModels;
@@ -121,6 +125,24 @@ class KvBackupStoreTest {
             }
             assertEquals(0, shelf.sizeBytes());
             assertNull(take(shelf, stage, SENDER::equals, 5, 16), "it was taken");
+        }
+    }
+
+    @Test
+    void aSectionAsksForThePagesThatItsBackupLacksAndWaitsForThem() throws Exception {
+        var key = new BackupShelf.Key(new BackupSource(7, LAYERS, SENDER), 5);
+        try (var shelf = new KvBackupStore(1 << 26);
+                SequenceMemory memory = computed(32);
+                var link = Executors.newSingleThreadExecutor()) {
+            shelf.await(key, 32, Duration.ofHours(1)); // No stage sends this sequence.
+            shelf.begin(stage, SENDER, new KvMessage.BeginBackup(7, Hash256.ZERO, LAYERS, "order", 5, 0, 0), window -> {
+                if (window.awaited() == 32) {
+                    link.execute(() -> shelf.put(stage, SENDER, frame(5, 0, 32, bytes(memory, 0, 32))));
+                }
+            });
+            shelf.await(key, 32, Duration.ofHours(1));
+            assertEquals(32, shelf.reach(7, LAYERS, 5, 0));
+            shelf.await(key, 48, Duration.ofMillis(1));
         }
     }
 
