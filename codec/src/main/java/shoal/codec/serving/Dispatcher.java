@@ -38,7 +38,7 @@ final class Dispatcher {
     private static final double MOST_PAUSE_MICROS = 2e6;
     /** An answer leaves a replica so many positions before its stages are full. One step with drafts adds fewer. */
     private static final int MARGIN = 128;
-    /** Pages that were sent ahead have so long to arrive, before newer ones follow. The time doubles with each try. */
+    /** Newer pages follow those that were sent ahead once these have arrived, and no sooner than this. The time doubles with each try. */
     private static final long AHEAD_NANOS = Duration.ofSeconds(5).toNanos();
 
     private final EngineContext context;
@@ -167,11 +167,10 @@ final class Dispatcher {
         boolean isDue = hasNews || context.nowNanos() >= reviewNanos;
         if (isDue) {
             reviewNanos = context.nowNanos() + REVIEW_NANOS;
-            replicas.review(replicas.all().stream()
-                            .flatMap(each -> each.rows().stream().limit(CANDIDATES))
-                            .filter(RequestState::mayLeavePrimary)
-                            .count()
-                    > 1);
+            replicas.review((int) replicas.all().stream()
+                    .flatMap(each -> each.rows().stream().limit(CANDIDATES))
+                    .filter(RequestState::mayLeavePrimary)
+                    .count());
             // One request moves at each input, so that no input takes long.
             hasNews = replicas.all().size() > 1 && primary.stands() && moveOne();
             replicas.watch();
@@ -297,14 +296,19 @@ final class Dispatcher {
                 .max(Comparator.comparing((Move move) -> move.target == awaited).thenComparingDouble(Move::gain));
     }
 
+    private boolean isAwaited(RequestState row, SentAhead sent) {
+        return context.nowNanos() < sent.untilNanos
+                || transfers != null && transfers.isMirroring(row.session, sent.target.stages.pipeline());
+    }
+
     /** A pipeline awaits one request's pages at a time. */
     private void sendAhead(Move move) {
         RequestState row = move.row;
         if (row.moves < MOST_MOVES
                 && mayTravel(move.job)
                 && sentAhead.entrySet().stream()
-                        .noneMatch(each -> context.nowNanos() < each.getValue().untilNanos
-                                && (each.getKey() == row || each.getValue().target == move.target))
+                        .noneMatch(each -> (each.getKey() == row || each.getValue().target == move.target)
+                                && isAwaited(each.getKey(), each.getValue()))
                 && move.source.cache.onDisk(row, row.sequence(row.session, context.settings()))
                         instanceof EngineEffect.Prefix prefix) {
             sentAhead.put(row, new SentAhead(move.target, context.nowNanos() + (AHEAD_NANOS << row.moves++)));

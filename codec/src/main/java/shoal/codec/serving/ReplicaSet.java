@@ -63,6 +63,7 @@ final class ReplicaSet {
     private Predicate<NodeId> usable = _ -> true;
     private BiPredicate<NodeId, LayerRange> kept = (_, _) -> true;
     private Set<NodeId> watched = Set.of();
+    private boolean couldOpenMore;
     private boolean useAllMachines;
     private boolean hasNews;
     private long failovers;
@@ -311,11 +312,15 @@ final class ReplicaSet {
         }
     }
 
-    /** Follows the requests and the nodes. @param overlap whether several requests could use a replica */
-    void review(boolean overlap) {
-        if ((overlap || !holds.isEmpty()) && primary.stands() && context.nowNanos() >= surveyNanos) {
+    /** Follows the requests and the nodes. @param movable so many requests could use a replica */
+    void review(int movable) {
+        // One pipeline more than requests stands ready for the next.
+        int wanted = movable > 1 && !primary.pagesExperts() ? movable + 1 : 0;
+        if ((wanted > 0 || !holds.isEmpty())
+                && primary.stands()
+                && (context.nowNanos() >= surveyNanos || couldOpenMore && wanted > all.size())) {
             surveyNanos = context.nowNanos() + SURVEY_NANOS;
-            survey(overlap && !primary.pagesExperts());
+            survey(wanted);
         }
         all.forEach(this::makeRoomForSections);
     }
@@ -325,38 +330,45 @@ final class ReplicaSet {
         watched = nodesOf(each -> each.idleNanos() < WATCHED_NANOS);
     }
 
-    private void survey(boolean opens) {
+    private void survey(int wanted) {
         Pipeline placed = primary.stages.pipeline();
         var routes = new ReplicaRoutes(
                 context.world().holders(placed).holders(),
                 placed.hops().getLast().shard().layers().last() + 1);
         barred.values().removeIf(until -> context.nowNanos() >= until);
-        while (opens
-                && routes.fastest(this::isFree) instanceof Way way
+        var possible =
+                new ArrayList<>(all.stream().map(each -> each.stages.pipeline()).toList());
+        var taken = new HashSet<NodeId>();
+        possible.forEach(each -> taken.addAll(each.nodes()));
+        while (routes.fastest(holder -> !taken.contains(holder.node().id()) && isFree(holder)) instanceof Way way
                 && context.world().pipeline(way) instanceof Pipeline pipeline) {
-            var hold = new Hold(pipeline);
-            var replica = new ModelReplica(context.world().nextId(), context, this, requests, hold);
-            all.add(replica);
-            holds.put(replica, hold);
-            replica.move(pipeline, false);
+            possible.add(pipeline);
+            taken.addAll(pipeline.nodes());
+            if (all.size() < wanted) {
+                open(pipeline);
+            }
         }
+        couldOpenMore = possible.size() > all.size();
         holds.forEach((replica, hold) -> {
             hold.slowdown = routes.time(hold.pipeline) / routes.time(placed);
             hold.drains |= !hold.pipeline.nodes().stream().allMatch(routes::has);
             replica.stages.replicateTo(sparesOf(replica));
         });
-        useAllMachines = routes.utilisation(
-                        all.stream().map(each -> each.stages.pipeline()).toList())
-                >= FULL_UTILISATION;
+        useAllMachines = routes.utilisation(possible) >= FULL_UTILISATION;
+    }
+
+    private void open(Pipeline pipeline) {
+        var hold = new Hold(pipeline);
+        var replica = new ModelReplica(context.world().nextId(), context, this, requests, hold);
+        all.add(replica);
+        holds.put(replica, hold);
+        replica.move(pipeline, false);
     }
 
     /** A node would load layers again that it has dropped for another model. */
     private boolean isFree(LayerHolders.Holder holder) {
         NodeId node = holder.node().id();
-        return usable.test(node)
-                && kept.test(node, holder.layers())
-                && !barred.containsKey(node)
-                && all.stream().noneMatch(each -> each.stages.runOn(node));
+        return usable.test(node) && kept.test(node, holder.layers()) && !barred.containsKey(node);
     }
 
     /** Each replica's KV backups go to the pipeline before it, so that no machine gets those of all. */

@@ -207,6 +207,11 @@ public final class KvTransfers implements KvMover {
                 }));
     }
 
+    /** Whether pages of a session are on their way to the disks of another pipeline. */
+    public boolean isMirroring(long session, Pipeline target) {
+        return mirrors.stream().anyMatch(job -> job.brings(session, target));
+    }
+
     /** How much of a sequence the disks of its pipeline's own nodes have confirmed. */
     public int stored(EngineEffect.Prefix prefix) {
         if (hashed == null || hashed.tokens != prefix.prompt()) {
@@ -223,7 +228,13 @@ public final class KvTransfers implements KvMover {
 
     /** As {@link Rescues#add}. */
     public void rescue(EngineEffect.Prefix prefix, List<@Nullable NodeId> spares, boolean hasStates, Runnable done) {
-        rescues.add(prefix, subject(prefix, Integer.MAX_VALUE, prefix.scope()), spares, hasStates, done);
+        rescues.add(
+                prefix,
+                subject(prefix, Integer.MAX_VALUE, prefix.scope()),
+                spares,
+                hasStates,
+                world.holders(prefix.pipeline()).positionBytes(),
+                done);
     }
 
     /** Tells whether these nodes have one type of KV cache. Their reduction orders do not name it, and it changes the bits. */

@@ -11,6 +11,7 @@ import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
@@ -48,6 +49,10 @@ final class MirrorJob {
 
     boolean continues(MirrorJob other) {
         return prefix.session() == other.prefix.session() && stage.equals(other.stage) && mirror.equals(other.mirror);
+    }
+
+    boolean brings(long session, Pipeline target) {
+        return prefix.session() == session && target.runsOn(mirror);
     }
 
     void cancelIf(Predicate<String> scopes) {

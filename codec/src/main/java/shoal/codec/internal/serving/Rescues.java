@@ -24,7 +24,7 @@ final class Rescues {
     /** An answer waits in mid-sentence, and a node that works on a question says so each second. */
     private static final Duration SILENCE = Duration.ofSeconds(3);
     /** A node says that also while its stage hangs, so a write may take only about as long as a slow disk needs. */
-    private static final double NANOS_PER_POSITION = 2e6;
+    private static final double NANOS_PER_BYTE = 25;
 
     /** One stage's part of one sequence. */
     private record Part(
@@ -32,6 +32,7 @@ final class Rescues {
             PrefixMessage.Subject subject,
             KvPlanner.Stage stage,
             @Nullable NodeId spare,
+            double bytes,
             Runnable done) {}
 
     private final KvTransfers transfers;
@@ -47,6 +48,7 @@ final class Rescues {
     /**
      * Each stage writes its part, or else its spare does so from the KV backup. A backup's snapshot cannot go into a file.
      *
+     * @param positionBytes of one position in one layer
      * @param done runs when a lookup finds those files, or waits for them
      */
     void add(
@@ -54,11 +56,14 @@ final class Rescues {
             PrefixMessage.Subject subject,
             List<@Nullable NodeId> spares,
             boolean hasStates,
+            double positionBytes,
             Runnable done) {
         Runnable rescued = KvQuestions.afterAll(spares.size(), done);
         for (KvPlanner.Stage stage : KvTransfers.stages(prefix)) {
             ArrayDeque<Part> queue = queues.computeIfAbsent(stage.node(), _ -> new ArrayDeque<>());
-            queue.add(new Part(prefix, subject, stage, hasStates ? null : spares.get(stage.index()), rescued));
+            double bytes =
+                    positionBytes * stage.layers().count() * subject.pages().positions();
+            queue.add(new Part(prefix, subject, stage, hasStates ? null : spares.get(stage.index()), bytes, rescued));
             if (queue.size() == 1) {
                 next(queue, transfers.isLost(stage.node()));
             }
@@ -108,8 +113,7 @@ final class Rescues {
     }
 
     private void await(Part part, NodeId node, Frame.Prefix question, Consumer<Frame> answered) {
-        long mostNanos = KvPlanner.patienceNanos(
-                NANOS_PER_POSITION * part.subject.pages().positions());
+        long mostNanos = KvPlanner.patienceNanos(NANOS_PER_BYTE * part.bytes);
         transfers
                 .questions
                 .ask(node, part.prefix.scope(), question, answered)

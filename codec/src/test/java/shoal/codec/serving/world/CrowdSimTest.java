@@ -64,11 +64,7 @@ class CrowdSimTest {
                     machine.getClass().getSimpleName() + "." + input.getClass().getSimpleName();
             assertTrue(
                     steps <= MOST_STEPS + STEPS_PER_EFFECT * effects.size(), () -> kind + " takes " + steps + " steps");
-            // A move to a replica is dear, and need not happen in both runs.
-            boolean moves = effects.stream()
-                    .anyMatch(effect -> effect.getClass().getSimpleName().equals("Note")
-                            && effect.toString().contains(" moves to "));
-            if (effects.size() < 50 && !moves) {
+            if (effects.size() < 50) {
                 all.computeIfAbsent(kind, _ -> new LongSummaryStatistics()).accept(steps);
             }
         };

@@ -8,6 +8,7 @@ import static shoal.codec.serving.world.SimClients.join;
 import static shoal.codec.serving.world.SimClients.text;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -65,6 +66,24 @@ class ReplicaSimTest {
         assertEquals(2, clients.leader().engine().pipelines());
         clients.runFor(601);
         assertEquals(Set.of(), clients.leader().engine().replicaNodes());
+    }
+
+    @Test
+    void replicasOpenOnlyAsRequestsNeedThem() {
+        var clients = new SimClients(Collections.nCopies(8, DESK), Sizes.MODEL_CONTEXT);
+        seconds(clients, 0, "50+20 50+20");
+        assertEquals(3, clients.leader().engine().pipelines());
+        seconds(clients, 0, "60+20 60+20 60+20 60+20 60+20");
+        assertEquals(6, clients.leader().engine().pipelines());
+    }
+
+    /** The common beginning has 300 MB, which take a minute. */
+    @Test
+    void aSubAgentMovesOverASlowLinkWithItsPages() {
+        var slow = new Sizes.Hardware(FITS_ONE, 40e6 / Byte.SIZE, 1e9, 50e9, 12);
+        var clients = new SimClients(slow, slow, slow);
+        seconds(clients, 6000, "8000+2 8000+2 8000+2");
+        assertTrue(clients.story().contains("restores 6000 positions"), clients::story);
     }
 
     @Test
@@ -160,8 +179,8 @@ class ReplicaSimTest {
     @ValueSource(ints = {3, 6, 12})
     @Tag("deep")
     @Tag("replica-mixes")
-    void aModelThatNeedsThreeMachinesReachesHalfOfThem(int count) {
-        assertShareOfSummedRates(count, NEEDS_THREE, 0.5);
+    void aModelThatNeedsThreeMachinesReachesTwoThirdsOfThem(int count) {
+        assertShareOfSummedRates(count, NEEDS_THREE, 0.65);
     }
 
     /** The summed times of one to six conversations that overlap. */
