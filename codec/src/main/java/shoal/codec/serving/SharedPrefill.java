@@ -461,9 +461,10 @@ final class SharedPrefill {
             }
         }
         List<PrefillPlanner.Section> other = planner.plan(lacking, lacking + tokens);
-        // Between two machines, noise alone would move a layer back and forth.
+        // Between two machines, noise alone would move a layer back and forth within a prompt.
         best = !other.isEmpty()
-                        && planner.micros(other, lacking, tokens) < (best.size() == 2 ? WORTH * WORTH : WORTH) * least
+                        && planner.micros(other, lacking, tokens)
+                                < (best.size() == 2 && phase == Phase.READING ? WORTH * WORTH : WORTH) * least
                 ? other
                 : best;
         linkSlows = planner.isSlowedByLink(best, tokens);
