@@ -32,6 +32,7 @@ import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.StageLoad;
 import shoal.codec.serving.RequestState.Status;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
@@ -171,6 +172,21 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         var all = new LinkedHashMap<Long, Scheduler>();
         replicas.all().forEach(each -> all.put(each.number, each.scheduler));
         return all;
+    }
+
+    /**
+     * What the stages of each standing replica have computed.
+     *
+     * @hidden
+     */
+    @Internal
+    public Map<Pipeline, StageLoad> replicaLoads() {
+        var loads = new LinkedHashMap<Pipeline, StageLoad>();
+        replicas.all().stream()
+                .skip(1)
+                .filter(ModelReplica::stands)
+                .forEach(each -> loads.put(each.stages.pipeline(), each.scheduler.load()));
+        return loads;
     }
 
     /**

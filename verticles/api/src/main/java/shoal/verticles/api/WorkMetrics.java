@@ -6,6 +6,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import shoal.codec.expert.ExpertCounts;
 import shoal.verticles.bus.Local;
 
@@ -257,17 +258,20 @@ final class WorkMetrics {
     private static void stages(
             StringBuilder text, Local.Work work, String metric, Function<Local.StageWork, Object> value) {
         for (Local.ModelWork model : work.models()) {
-            int number = 0;
-            for (Local.StageWork stage : model.stages()) {
-                line(
-                        text,
-                        "%s{model=\"%s\",stage=\"%d\",node=\"%s\",layers=\"%s\"} %s",
-                        metric,
-                        escaped(model.model()),
-                        number++,
-                        stage.node().toHex(),
-                        stage.layers(),
-                        value.apply(stage));
+            for (List<Local.StageWork> pipeline : Stream.concat(Stream.of(model.stages()), model.replicas().stream())
+                    .toList()) {
+                int number = 0;
+                for (Local.StageWork stage : pipeline) {
+                    line(
+                            text,
+                            "%s{model=\"%s\",stage=\"%d\",node=\"%s\",layers=\"%s\"} %s",
+                            metric,
+                            escaped(model.model()),
+                            number++,
+                            stage.node().toHex(),
+                            stage.layers(),
+                            value.apply(stage));
+                }
             }
         }
     }

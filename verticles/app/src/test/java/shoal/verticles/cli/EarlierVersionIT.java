@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -129,6 +130,43 @@ final class EarlierVersionIT {
     @Tag("promise")
     void aSwarmOfTheFifthIsUpgraded() throws Exception {
         upgradeOneMachineAtATime(EarlierVersion.FIFTH);
+    }
+
+    @Test
+    @Tag("promise")
+    void aMachineOfTheFifthAnswersAsAReplica() throws Exception {
+        try (var testbed = Checkout.processes(directory)) {
+            Computer desk = testbed.on("desk")
+                    .up(
+                            Checkout.MODEL.toString(),
+                            "--log-level=info",
+                            "--set=compute.threads=1",
+                            "--set=compute.givesWay=false")
+                    .awaitLine("ready on ");
+            try (var api = new Streams(Computer.api(desk.machine()), 100)) {
+                List<String> expected = api.begin(4).texts();
+                testbed.on("old")
+                        .launch(EarlierVersion.FIFTH.command(
+                                "join",
+                                desk.invitation(),
+                                "--port=0",
+                                "--listen-addr=127.0.0.1",
+                                "--set=compute.threads=1",
+                                "--set=compute.givesWay=false"));
+                desk.awaitLog("stands by for layers");
+                // Each pipeline has a stage 0, and a canary has fewer than a hundred tokens.
+                var atWork = Pattern.compile("(?m)^shoal_stage_tokens_total.*stage=\"0\".* \\d{3,}$");
+                for (int rush = 0;
+                        atWork.matcher(desk.request("GET", "/metrics", "").body())
+                                        .results()
+                                        .count()
+                                < 2;
+                        rush++) {
+                    assertTrue(rush < 50, desk.machine()::output);
+                    assertEquals(expected, api.begin(4).texts());
+                }
+            }
+        }
     }
 
     /** The stores keep the swarm, so no step needs a new invitation. Each layout is asked at the member's own port. */

@@ -1066,7 +1066,8 @@ public sealed interface Local {
             long draftedTokens,
             long acceptedTokens,
             ModelLoad load,
-            List<StageWork> stages) {}
+            List<StageWork> stages,
+            List<List<StageWork>> replicas) {}
 
     /** By its own word, since its pipeline has so many stages. */
     record StageWork(

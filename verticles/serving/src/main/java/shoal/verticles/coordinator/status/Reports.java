@@ -2,8 +2,11 @@ package shoal.verticles.coordinator.status;
 
 import io.vertx.core.Future;
 import java.util.List;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.expert.ExpertCounts;
 import shoal.codec.pipeline.HopTimes;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageLoad;
@@ -76,7 +79,7 @@ public record Reports(
         }
         Engine.Load counts = engine.load();
         Scheduler scheduler = counts.scheduler();
-        StageLoad load = scheduler.load();
+
         HopTimes hops = scheduler.hops();
         return List.of(new Local.ModelWork(
                 driver.knownModel().name(),
@@ -94,14 +97,22 @@ public record Reports(
                         counts.pages(),
                         engine.counts().reused(),
                         counts.failovers()),
-                IntStream.range(0, Math.min(load.stages(), pipeline.hops().size()))
-                        .mapToObj(stage -> new Local.StageWork(
-                                pipeline.node(stage),
-                                pipeline.hops().get(stage).shard().layers(),
-                                load.busyMicros(stage),
-                                load.tokens(stage),
-                                load.batches(stage),
-                                paging.counts(stage)))
+                stages(pipeline, scheduler.load(), paging::counts),
+                engine.replicaLoads().entrySet().stream()
+                        .map(each -> stages(each.getKey(), each.getValue(), _ -> null))
                         .toList()));
+    }
+
+    private static List<Local.StageWork> stages(
+            Pipeline pipeline, StageLoad load, IntFunction<@Nullable ExpertCounts> experts) {
+        return IntStream.range(0, Math.min(load.stages(), pipeline.hops().size()))
+                .mapToObj(stage -> new Local.StageWork(
+                        pipeline.node(stage),
+                        pipeline.hops().get(stage).shard().layers(),
+                        load.busyMicros(stage),
+                        load.tokens(stage),
+                        load.batches(stage),
+                        experts.apply(stage)))
+                .toList();
     }
 }
