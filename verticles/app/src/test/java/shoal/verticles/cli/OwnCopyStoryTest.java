@@ -16,7 +16,7 @@ import tools.jackson.databind.JsonNode;
 
 /** Two conversations take turns, so that a spare's section has to begin the first one anew. */
 @Tag("deep")
-@Tag("agent")
+@Tag("replica-mixes")
 final class OwnCopyStoryTest {
     private static JsonNode ask(Computer machine, int conversation, int tokens) {
         String question =
