@@ -2,7 +2,6 @@ package shoal.codec.pipeline;
 
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.internal.pipeline.PipelineSpeed;
 
 /**
@@ -63,8 +62,7 @@ final class CostModel {
         return seen >= ENOUGH;
     }
 
-    /** Null until it is measured. */
-    @Nullable PipelineSpeed speed() {
+    PipelineSpeed speed() {
         return pipeline.speed(isKnown() ? betweenMicros() : 0);
     }
 

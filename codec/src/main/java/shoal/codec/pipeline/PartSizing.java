@@ -120,7 +120,8 @@ final class PartSizing {
         double budget = CROWD_FILL
                 * (speed.stepMicros() + speed.linkMicros())
                 / Math.max(speed.tokenMicros(), crowdTokenMicros);
-        return Math.clamp(Math.max((long) budget - answers, answers), 1, Batching.MOST_CHUNK);
+        // Deep answers may use up the budget by themselves, and prompts keep their share then too.
+        return Math.clamp(Math.max((long) budget - answers, (long) CROWD_FILL * answers), 1, Batching.MOST_CHUNK);
     }
 
     /** @param tokens of the whole micro-batch */

@@ -78,7 +78,7 @@ final class SchedulerWorkload implements Workload {
 
     @Override
     public @Nullable PipelineSpeed speed() {
-        return cost.speed();
+        return cost.pipeline.isMeasured() ? cost.speed() : null;
     }
 
     /** It is the one with the least left. Answers and queues keep their bounds only while the stages compute alone. */

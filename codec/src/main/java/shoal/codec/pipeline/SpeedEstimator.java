@@ -1,7 +1,6 @@
 package shoal.codec.pipeline;
 
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.pipeline.PipelineSpeed;
 
@@ -56,7 +55,12 @@ final class SpeedEstimator {
         return 1 / slowestShare;
     }
 
-    @Nullable PipelineSpeed speed(double linkMicros) {
-        return samples < LEAST_SAMPLES ? null : new PipelineSpeed(stepMicros, tokenMicros, slowestShare, linkMicros);
+    boolean isMeasured() {
+        return samples >= LEAST_SAMPLES;
+    }
+
+    /** Until it is measured, that of the former nodes, or an assumed one. */
+    PipelineSpeed speed(double linkMicros) {
+        return new PipelineSpeed(stepMicros, tokenMicros, slowestShare, linkMicros);
     }
 }

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.internal.pipeline.PipelineSpeed;
 
 class PartSizingTest {
     /** A GPU that copies experts from the host takes nearly as long for a short chunk as for a full one. */
@@ -31,5 +32,17 @@ class PartSizingTest {
             sizing.tookAlone(tokens, tokens * 25_000L);
         }
         assertEquals(1, longer);
+    }
+
+    @Test
+    void aCrowdsChunksFillOneBudgetAndKeepTheirShareBesideDeepAnswers() {
+        var speed = new PipelineSpeed(100_000, 10_000, 0.3, 0);
+        var prompt = new PartSizing();
+        assertEquals(30, prompt.inCrowd(speed, 0));
+        assertEquals(27, prompt.inCrowd(speed, 3));
+        prompt.tookInCrowd(speed, 30, 700_000);
+        assertEquals(12, prompt.inCrowd(speed, 3));
+        prompt.tookInCrowd(speed, 15, 5_000_000);
+        assertEquals(9, prompt.inCrowd(speed, 3));
     }
 }
