@@ -103,6 +103,14 @@ final class Dispatcher {
         return replica == primary || Math.min(row.mostLength(), row.length() + margin) <= replica.longestSequence();
     }
 
+    /** Whether an idle replica lacks the room for the primary's youngest request, so that another should open. */
+    private boolean isTooSmall(ModelReplica replica) {
+        return replica.rows().isEmpty()
+                && replica.stands()
+                && !primary.rows().isEmpty()
+                && !hasRoom(replica, primary.rows().getLast(), MARGIN + Workload.USUAL_ANSWER);
+    }
+
     private boolean suits(ModelReplica replica, RequestState row) {
         Scheduler.Settings limits = context.settings().scheduling();
         return row.mayLeavePrimary()
@@ -167,10 +175,19 @@ final class Dispatcher {
         boolean isDue = hasNews || context.nowNanos() >= reviewNanos;
         if (isDue) {
             reviewNanos = context.nowNanos() + REVIEW_NANOS;
-            replicas.review((int) replicas.all().stream()
+            long movable = replicas.all().stream()
                     .flatMap(each -> each.rows().stream().limit(CANDIDATES))
                     .filter(RequestState::mayLeavePrimary)
-                    .count());
+                    .count();
+            // One pipeline more than requests stands ready for the next.
+            replicas.review(
+                    movable < 2
+                            ? 0
+                            : (int) (movable
+                                    + 1
+                                    + replicas.all().stream()
+                                            .filter(this::isTooSmall)
+                                            .count()));
             // One request moves at each input, so that no input takes long.
             hasNews = replicas.all().size() > 1 && primary.stands() && moveOne();
             replicas.watch();

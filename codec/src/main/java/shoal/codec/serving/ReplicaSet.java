@@ -312,10 +312,9 @@ final class ReplicaSet {
         }
     }
 
-    /** Follows the requests and the nodes. @param movable so many requests could use a replica */
-    void review(int movable) {
-        // One pipeline more than requests stands ready for the next.
-        int wanted = movable > 1 && !primary.pagesExperts() ? movable + 1 : 0;
+    /** Follows the requests and the nodes. @param pipelines so many could serve the requests; 0 unless these overlap */
+    void review(int pipelines) {
+        int wanted = primary.pagesExperts() ? 0 : pipelines;
         if ((wanted > 0 || !holds.isEmpty())
                 && primary.stands()
                 && (context.nowNanos() >= surveyNanos || couldOpenMore && wanted > all.size())) {

@@ -77,6 +77,14 @@ class ReplicaSimTest {
         assertEquals(6, clients.leader().engine().pipelines());
     }
 
+    @Test
+    void replicasWithoutRoomDoNotKeepASlowerOneFromOpening() {
+        var small = new Sizes.Hardware(8_160_000_000L + 2048 * 48 * 1024, CABLE, 1e9, 45e9);
+        var clients = new SimClients(List.of(DESK, small, small, new Sizes.Hardware(FITS_ONE, CABLE, 1e9, 40e9)), 2048);
+        seconds(clients, 0, "3000+2 3000+2");
+        assertEquals(4, clients.leader().engine().pipelines(), clients::story);
+    }
+
     /** The common beginning has 300 MB, which take a minute. */
     @Test
     void aSubAgentMovesOverASlowLinkWithItsPages() {
