@@ -13,6 +13,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvDirectory;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.prefix.PrefixMessage;
@@ -26,7 +27,7 @@ final class Rescues {
     /** A node says that also while its stage hangs, so a write may take only about as long as a slow disk needs. */
     private static final double NANOS_PER_BYTE = 25;
 
-    /** One stage's part of one sequence. */
+    /** One stage's part of one sequence. @param bytes that its disk lacks */
     private record Part(
             EngineEffect.Prefix prefix,
             PrefixMessage.Subject subject,
@@ -61,8 +62,10 @@ final class Rescues {
         Runnable rescued = KvQuestions.afterAll(spares.size(), done);
         for (KvPlanner.Stage stage : KvTransfers.stages(prefix)) {
             ArrayDeque<Part> queue = queues.computeIfAbsent(stage.node(), _ -> new ArrayDeque<>());
+            int stored =
+                    transfers.directory.longest(stage.node(), new KvDirectory.Query(subject, false), stage.layers());
             double bytes =
-                    positionBytes * stage.layers().count() * subject.pages().positions();
+                    positionBytes * stage.layers().count() * (subject.pages().positions() - stored);
             queue.add(new Part(prefix, subject, stage, hasStates ? null : spares.get(stage.index()), bytes, rescued));
             if (queue.size() == 1) {
                 next(queue, transfers.isLost(stage.node()));

@@ -63,6 +63,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
 
     @Override
     public synchronized <T> T with(Function<BackupShelf<Pages>, T> use) {
+        notifyAll(); // The disk may bring what a section awaits.
         return use.apply(shelf);
     }
 
@@ -101,10 +102,12 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
                 begin.parent(),
                 begin.shared(),
                 new BackupShelf.Line(tell, pages * CacheShape.PAGE_POSITIONS));
+        notifyAll();
     }
 
     synchronized void disconnected(Consumer<KvMessage.Window> tell) {
         shelf.close(tell);
+        notifyAll();
     }
 
     /**

@@ -31,7 +31,10 @@ record OwnPages(KvMessage.Seed seed, StateKind kind, SpareBackups backups, Prefi
         int from = pages.first();
         int end = from;
         try {
-            backups.await(key, from + pages.positions(), BACKUP_WAIT);
+            backups.await(
+                    key,
+                    from + pages.positions(),
+                    BACKUP_WAIT.dividedBy(seed.backups().size()));
             end = fromBackup(key, layers, pages, from);
             if (end == from) {
                 end = fromBackup(
