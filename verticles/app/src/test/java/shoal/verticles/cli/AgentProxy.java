@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -28,6 +29,9 @@ final class AgentProxy implements AutoCloseable {
 
     /** How many parts had been read at each request. A summary or a retry repeats a number. */
     final List<Integer> turns = new CopyOnWriteArrayList<>();
+
+    /** The end of each request and of its answer, which tell why a turn was repeated. */
+    final List<String> exchanges = new CopyOnWriteArrayList<>();
 
     /** So many more requests get a 503. */
     final AtomicInteger refusals = new AtomicInteger();
@@ -84,6 +88,8 @@ final class AgentProxy implements AutoCloseable {
             turns.add(turn);
             disturbance.before(turn, exchange.getResponseBody());
         }
+        exchanges.add("turn " + turn + ": "
+                + end(request.path(request.has("input") ? "input" : "messages").toString()));
         HttpRequest forwarded = HttpRequest.newBuilder(
                         swarm.resolve(exchange.getRequestURI().getRawPath()))
                 .header("Content-Type", "application/json")
@@ -91,8 +97,19 @@ final class AgentProxy implements AutoCloseable {
                 .build();
         try (InputStream answer = client.send(forwarded, HttpResponse.BodyHandlers.ofInputStream())
                 .body()) {
-            answer.transferTo(exchange.getResponseBody());
+            var copy = new ByteArrayOutputStream();
+            var bytes = new byte[8192];
+            for (int count = answer.read(bytes); count >= 0; count = answer.read(bytes)) {
+                exchange.getResponseBody().write(bytes, 0, count);
+                exchange.getResponseBody().flush();
+                copy.write(bytes, 0, count);
+            }
+            exchanges.add(end(copy.toString(StandardCharsets.UTF_8)));
         }
+    }
+
+    private static String end(String text) {
+        return text.substring(Math.max(0, text.length() - 400)).strip();
     }
 
     @Override

@@ -67,7 +67,7 @@ final class AgentTurnsIT {
             var runs = new ArrayList<Future<?>>();
             for (CodingAgent agent : CodingAgent.values()) {
                 arrivals.add(new CountDownLatch(1));
-                runs.add(threads.submit(prepare(agent, desk.page(), arrivals.getLast())));
+                runs.add(threads.submit(prepare(agent, desk, arrivals.getLast())));
             }
             for (CountDownLatch arrival : arrivals) {
                 arrival.await();
@@ -108,16 +108,17 @@ final class AgentTurnsIT {
     }
 
     /** @param arrival opens when the agent has reached the failover, or has ended */
-    private Callable<?> prepare(CodingAgent agent, URI swarm, CountDownLatch arrival) throws Exception {
+    private Callable<?> prepare(CodingAgent agent, Computer desk, CountDownLatch arrival) throws Exception {
         String path = ClientPrograms.pathWithAgent(agent.program());
         return () -> {
-            try (var proxy = new AgentProxy(swarm, (turn, stream) -> disturb(turn, stream, arrival))) {
+            try (var proxy = new AgentProxy(desk.page(), (turn, stream) -> disturb(turn, stream, arrival))) {
                 proxy.refusals.set(agent == CodingAgent.CODEX ? CODEX_ATTEMPTS : 1);
                 String output = ClientPrograms.run(command(agent, path, proxy.address()));
                 assertEquals(
                         IntStream.rangeClosed(0, ScriptedModel.PARTS).boxed().toList(),
                         proxy.turns,
-                        agent + " has summarised, asked again or given up");
+                        () -> agent + " has summarised, asked again or given up:\n" + String.join("\n", proxy.exchanges)
+                                + desk.said());
                 assertTrue(output.contains(ScriptedModel.READ_ALL), output);
                 return output;
             } finally {
