@@ -137,7 +137,7 @@ final class DrainStoryTest {
     @Test
     void aServicesSignalWaitsToo() throws Exception {
         var answer = beginAnswer(desk, TEXTS);
-        desk.machine().process.destroy();
+        desk.machine().terminate();
         awaitStatus(503, desk);
         attic.reconnect();
         assertWhole(answer);
@@ -150,7 +150,7 @@ final class DrainStoryTest {
         attic.awaitOutput("1 request", "ps");
         attic.cut();
 
-        attic.machine().process.destroy();
+        attic.machine().terminate();
 
         attic.awaitLog("for 1 answer");
     }

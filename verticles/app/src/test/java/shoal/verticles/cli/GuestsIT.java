@@ -199,7 +199,7 @@ final class GuestsIT {
         answers.awaitAll();
         String leaving = serving(streams);
         Run node = nodes.remove(leaving);
-        node.process.destroy();
+        node.terminate();
         node.awaitExit();
         assertTrue(node.errors().stream().noneMatch(line -> line.contains("without handing over")), node::said);
         assertEquals(undisturbed, answers.texts(), () -> "left, seed " + seed + "\n" + coordinator.said());

@@ -219,6 +219,15 @@ public final class Run implements AutoCloseable {
         return this;
     }
 
+    /** Sends SIGTERM. {@link Process#destroy} would also close a real process's output, and its last lines would be lost. */
+    public void terminate() {
+        try {
+            process.toHandle().destroy();
+        } catch (UnsupportedOperationException inThisJvm) {
+            process.destroy();
+        }
+    }
+
     /** @param signal such as STOP or CONT */
     public void signal(String signal) {
         try {
