@@ -13,7 +13,12 @@ int64_t shoal_packed_bytes(int32_t width, int32_t tokens) {
     return (int64_t)(most > as_strips ? most : as_strips);
 }
 
-/* For each query a head, 16 lanes, the shares of a run of 64, its scores in whole runs, and their maximum. */
-int64_t shoal_attend_bytes(int32_t size, int32_t queries, int32_t positions) {
+int64_t shoal_attend_bytes(int32_t cache, int32_t size, int32_t queries, int32_t positions) {
+    if (cache == CACHE_INT8) {
+        /* Four anchors, and each query in floats and in levels, with a partial result for each segment and at least two. */
+        int64_t head = (int64_t)sizeof(float) * size;
+        return 4 * head + queries * (INT8_QUERY_BYTES + head + size + (positions / INT8_SEGMENT + 2) * (INT8_PARTIAL_BYTES + head));
+    }
+    /* For each query a head, 16 lanes, the shares of a run of 64, its scores in whole runs, and their maximum. */
     return (int64_t)sizeof(float) * queries * (size + 16LL + 64 + (positions + 63) / 64 * 64 + 1);
 }

@@ -26,9 +26,6 @@ INLINE int vectors_for(int queries) { return 4 * queries <= TILE_SUMS ? 4 : 2 * 
 /* Scores lie as (runs, queries, RUN), and pass L1 twice: once for their maximum, and once for their exponentials. */
 enum { RUN = RUN_PAGES * PAGE };
 
-/* As CacheType.java numbers them. */
-enum { CACHE_F32, CACHE_F16, CACHE_Q8_0 };
-
 INLINE int min_of(int a, int b) { return a < b ? a : b; }
 INLINE int max_of(int a, int b) { return a > b ? a : b; }
 
@@ -359,12 +356,3 @@ INLINE void attend_to(int type, const struct attention *a, float *scratch) {
 OF_CACHE(CACHE_F32)
 OF_CACHE(CACHE_F16)
 OF_CACHE(CACHE_Q8_0)
-
-static int attend(int type, const struct attention *a, float *scratch) {
-    switch (type) {
-        case CACHE_F32: attend_CACHE_F32(a, scratch); return 0;
-        case CACHE_F16: attend_CACHE_F16(a, scratch); return 0;
-        case CACHE_Q8_0: attend_CACHE_Q8_0(a, scratch); return 0;
-        default: return 1;
-    }
-}

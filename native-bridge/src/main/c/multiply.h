@@ -13,6 +13,7 @@
 #endif
 
 /* These build on the headers above. */
+#include "attend_int8.h"
 #include "bands.h"
 #include "cached_rows.h"
 #include "coded_panels.h"
@@ -141,6 +142,16 @@ static int multiply(int layout, int type, const uint8_t *w, int rows, int column
         ALL_TYPES(CASE)
         CODED_TYPES(CASE)
         BIT_TYPES(CASE)
+        default: return 1;
+    }
+}
+
+static int attend(int type, const struct attention *a, float *scratch) {
+    switch (type) {
+        case CACHE_F32: attend_CACHE_F32(a, scratch); return 0;
+        case CACHE_F16: attend_CACHE_F16(a, scratch); return 0;
+        case CACHE_Q8_0: attend_CACHE_Q8_0(a, scratch); return 0;
+        case CACHE_INT8: attend_int8(a, scratch); return 0;
         default: return 1;
     }
 }

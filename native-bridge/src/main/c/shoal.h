@@ -12,7 +12,7 @@
 #endif
 
 /* Counts up when the meaning of an exported symbol changes; a library of another version is not used. */
-#define SHOAL_VERSION 7
+#define SHOAL_VERSION 8
 
 EXPORT int32_t shoal_version(void);
 
@@ -47,14 +47,23 @@ EXPORT int64_t shoal_scratch_bytes(int32_t columns);
 EXPORT int32_t shoal_multiply(int32_t level, int32_t layout, int32_t type, const void *w, int32_t rows, int32_t columns, const void *x,
                               int32_t tokens, float *out, int32_t out_stride, void *scratch);
 
-/* Threads can share a block: its scores by runs of 64 positions, then its shares by queries, then its values by 16 columns. */
-enum { ATTEND_ALL, ATTEND_SCORES, ATTEND_SHARES, ATTEND_VALUES };
-
-/* Bytes of scratch that shoal_attend needs for so many queries over so many positions. */
-EXPORT int64_t shoal_attend_bytes(int32_t size, int32_t queries, int32_t positions);
+/* In the order of CacheType.java. */
+enum { CACHE_F32, CACHE_F16, CACHE_Q8_0, CACHE_INT8 };
 
 /*
- * What AttentionBlock.java says, in the order of SumOrder.java. cache: 0 F32, 1 F16, 2 Q8_0. pages: addresses of those from the first
+ * Threads can share a block: its scores by runs of 64 positions, then its shares by queries, then its values by 16 columns. With an int8
+ * cache they share its segments instead, counted from the first one that is seen, and one thread merges them.
+ */
+enum { ATTEND_ALL, ATTEND_SCORES, ATTEND_SHARES, ATTEND_VALUES, ATTEND_SEGMENTS, ATTEND_MERGE };
+
+/* A segment's positions, and the sizes of attend_int8.h's structures. */
+enum { INT8_SEGMENT = 512, INT8_QUERY_BYTES = 384, INT8_PARTIAL_BYTES = 128 };
+
+/* Bytes of scratch that shoal_attend needs for so many queries over so many positions. */
+EXPORT int64_t shoal_attend_bytes(int32_t cache, int32_t size, int32_t queries, int32_t positions);
+
+/*
+ * What AttentionBlock.java says, in the order of SumOrder.java. pages: addresses of those from the first
  * position on that is seen; keys, values: where the head's lie in each. queries, out: where the first query's begin. size: a multiple
  * of 16. sinks: of the first head, or null. scratch: aligned to 64 bytes. Returns 0, or 1 if there is no such cache.
  * With another phase than ATTEND_ALL, it does only the part from..to-1 of that. shared: as large as scratch, and the same for all parts.

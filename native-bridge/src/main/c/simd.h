@@ -78,6 +78,8 @@ INLINE f16s f_with_sign(f16s a, f16s b) { return (f16s){_mm512_or_ps(_mm512_abs_
 INLINE f16s f_where_less(f16s a, f16s b, f16s then, f16s otherwise) {
     return (f16s){_mm512_mask_blend_ps(_mm512_cmp_ps_mask(a.v, b.v, _CMP_LT_OQ), otherwise.v, then.v)};
 }
+/* Lanes 2 i and 2 i + 1 both get their sum. */
+INLINE f16s f_pair_sums(f16s a) { return (f16s){_mm512_add_ps(_mm512_moveldup_ps(a.v), _mm512_movehdup_ps(a.v))}; }
 INLINE float f_highest(f16s a) { return _mm512_reduce_max_ps(a.v); }
 INLINE float f_first(f16s a) { return _mm512_cvtss_f32(a.v); }
 INLINE f16s f_of_bits(i16s a) { return (f16s){_mm512_castsi512_ps(a.v)}; }
@@ -202,6 +204,10 @@ INLINE f16s f_with_sign(f16s a, f16s b) {
 INLINE f16s f_where_less(f16s a, f16s b, f16s then, f16s otherwise) {
     return (f16s){_mm256_blendv_ps(otherwise.a, then.a, _mm256_cmp_ps(a.a, b.a, _CMP_LT_OQ)),
                   _mm256_blendv_ps(otherwise.b, then.b, _mm256_cmp_ps(a.b, b.b, _CMP_LT_OQ))};
+}
+/* Lanes 2 i and 2 i + 1 both get their sum. */
+INLINE f16s f_pair_sums(f16s a) {
+    return f_add((f16s){_mm256_moveldup_ps(a.a), _mm256_moveldup_ps(a.b)}, (f16s){_mm256_movehdup_ps(a.a), _mm256_movehdup_ps(a.b)});
 }
 INLINE float f_highest(f16s a) {
     __m256 b = _mm256_max_ps(a.a, a.b);

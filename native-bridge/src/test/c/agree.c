@@ -75,7 +75,7 @@ static void attention(int level) {
     for (int i = 0; i < floats; i++) {
         out[i] = 0;
     }
-    void *scratch = room((size_t)shoal_attend_bytes(size, rows * heads, 16 * count));
+    void *scratch = room((size_t)shoal_attend_bytes(cache, size, rows * heads, 16 * count));
     if (shoal_attend(level, cache, pages, keys, values, size, first, rows, heads, queries, out, stride, numbers[0], window, numbers[1],
             sinks ? of_heads : NULL, scratch, ATTEND_ALL, 0, 0, NULL) != 0) {
         fail("there is no such cache");

@@ -1,6 +1,7 @@
 package shoal.bridge.kernel;
 
 import java.lang.foreign.MemorySegment;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 
@@ -101,27 +102,31 @@ public record CachePart(int layer, Kind kind, int heads, int size, int ratio, in
             } else if (used < PAGE) {
                 long headBytes = type.headBytes(size);
                 for (long head = 0; head < heads; head++) {
-                    clearKeys(page.asSlice(head * PAGE * headBytes), used, type);
-                    page.asSlice(((heads + head) * PAGE + used) * headBytes, (PAGE - used) * headBytes)
-                            .fill((byte) 0);
+                    clearHead(page, head * PAGE * headBytes, (heads + head) * PAGE * headBytes, used, type);
                 }
             }
         }
     }
 
-    /** Of one head: rows of a page's positions, one value each; as 8 bits a row of scales before every 32 of levels. */
-    private void clearKeys(MemorySegment keys, int used, CacheType type) {
+    /** Keys lie in rows of a page's positions, one value each; in Q8_0 a row of scales stands before every 32 of levels. */
+    private void clearHead(MemorySegment page, long keys, long values, int used, CacheType type) {
         switch (type) {
-            case F32 -> clearRows(keys, 0, size, Float.BYTES, used);
-            case F16 -> clearRows(keys, 0, size, Short.BYTES, used);
+            case F32 -> clearRows(page, keys, size, Float.BYTES, used);
+            case F16 -> clearRows(page, keys, size, Short.BYTES, used);
             case Q8_0 -> {
-                long at = 0;
+                long at = keys;
                 for (int c = 0; c < size; c += CacheType.BLOCK) {
-                    at = clearRows(keys, at, 1, Short.BYTES, used);
-                    at = clearRows(keys, at, CacheType.BLOCK, 1, used);
+                    at = clearRows(page, at, 1, Short.BYTES, used);
+                    at = clearRows(page, at, CacheType.BLOCK, 1, used);
                 }
             }
+            case INT8 -> {
+                Int8Page.clear(page, keys, values, used, size);
+                return;
+            }
         }
+        page.asSlice(values + used * type.headBytes(size), (PAGE - used) * type.headBytes(size))
+                .fill((byte) 0);
     }
 
     private static long clearRows(MemorySegment keys, long at, int rows, int valueBytes, int used) {

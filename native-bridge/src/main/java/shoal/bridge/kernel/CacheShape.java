@@ -24,11 +24,8 @@ public record CacheShape(int layers, int kvHeads, int headSize, CacheType type, 
         Bounds.requireRange("head size", headSize, 1, 65_536);
         parts = List.copyOf(parts);
         for (CachePart part : parts) {
-            if (type == CacheType.Q8_0
-                    && part.kind() == CachePart.Kind.KEYS_AND_VALUES
-                    && part.size() % CacheType.BLOCK != 0) {
-                throw new IllegalArgumentException("a KV cache of type q8_0 needs heads of whole blocks of "
-                        + CacheType.BLOCK + " values, this model's have " + part.size() + "; choose f16 or f32");
+            if (part.kind() == CachePart.Kind.KEYS_AND_VALUES) {
+                type.requireHeadSize(part.size());
             }
         }
     }

@@ -16,7 +16,8 @@ package shoal.bridge.kernel;
  *       and its product with dx is rounded to F32.
  *   <li>At the end the lanes are added as a tree: lane i += lane i + 8, then + 4, + 2, + 1.
  *   <li>Attention: a score is such a sum over the head's values. Sums over positions are: the softmax's in lanes by position
- *       mod 16 and the same tree, a sink's part after it; the values' one fma per position, in rising order.
+ *       mod 16 and the same tree, a sink's part after it; the values' one fma per position, in rising order. An int8 cache has
+ *       an order of its own (docs/adr/0074).
  *   <li>Everything else is element by element. exp is {@link Exponential}.
  * </ul>
  */

@@ -3,6 +3,7 @@ package shoal.bridge.prefix;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -39,15 +40,46 @@ final class CacheConversion {
             boolean keys = head / part.heads() % 2 == 0;
             MemorySegment in = source.asSlice(head * PAGE * from.headBytes(part.size()));
             MemorySegment out = target.asSlice(head * PAGE * to.headBytes(part.size()));
-            if (from == CacheType.Q8_0) {
-                readLevels(in, keys, values);
-            } else {
-                readPlain(in, from, values);
+            switch (from) {
+                case F32, F16 -> readPlain(in, from, values);
+                case Q8_0 -> readLevels(in, keys, values);
+                case INT8 -> readInt8(in, keys, values);
             }
-            if (to == CacheType.Q8_0) {
-                writeLevels(values, keys, out);
+            switch (to) {
+                case F32, F16 -> writePlain(values, to, out);
+                case Q8_0 -> writeLevels(values, keys, out);
+                case INT8 -> writeInt8(values, keys, out);
+            }
+        }
+    }
+
+    private static void readInt8(MemorySegment in, boolean keys, float[] values) {
+        int size = values.length / PAGE;
+        for (int slot = 0; slot < PAGE; slot++) {
+            if (keys) {
+                float[] key = Int8Page.key(in, 0, slot, size);
+                for (int c = 0; c < size; c++) {
+                    values[c * PAGE + slot] = key[c];
+                }
             } else {
-                writePlain(values, to, out);
+                for (int c = 0; c < size; c++) {
+                    values[slot * size + c] = Int8Page.value(in, 0, slot, size, c);
+                }
+            }
+        }
+    }
+
+    private static void writeInt8(float[] values, boolean keys, MemorySegment out) {
+        int size = values.length / PAGE;
+        var key = new float[size];
+        for (int slot = 0; slot < PAGE; slot++) {
+            if (keys) {
+                for (int c = 0; c < size; c++) {
+                    key[c] = values[c * PAGE + slot];
+                }
+                Int8Page.storeKey(out, 0, slot, key, 0, size);
+            } else {
+                Int8Page.storeValue(out, 0, slot, values, slot * size, size);
             }
         }
     }

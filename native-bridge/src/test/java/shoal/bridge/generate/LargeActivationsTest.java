@@ -104,7 +104,7 @@ class LargeActivationsTest {
                 Kernels kernels = kernels(name)) {
             float[] expected = firstLayer(model, oracle, CacheType.F32);
             for (CacheType cache : CacheType.values()) {
-                double allowed = cache == CacheType.Q8_0 ? 0.03 : 0.003;
+                double allowed = cache == CacheType.Q8_0 || cache == CacheType.INT8 ? 0.03 : 0.003;
                 assertEquals(0, error(expected, firstLayer(model, kernels, cache)), allowed, cache.name());
             }
         }

@@ -154,6 +154,8 @@ class EmulatedAgreementTest {
                     }
                 }
             }
+            // Whole runs, two segments, and a window that begins in the middle of both.
+            KernelAgreementTest.attention(kernels, 1, 1, 64, CacheType.INT8, new Op.Scores(0.05f, 150, 0, null), 530);
         }
         return cases;
     }

@@ -57,7 +57,7 @@ class KernelAgreementTest {
     @ValueSource(ints = {1, 4, 8, 15, 16, 17, 24, 32, 48, 64, 80, 128})
     void attendsAsTheOracle(int headSize) {
         for (CacheType type : CacheType.values()) {
-            if (type == CacheType.Q8_0 && headSize % CacheType.BLOCK != 0) {
+            if (!takes(type, headSize)) {
                 continue;
             }
             for (Op.Scores scores : SCORES) {
@@ -177,7 +177,7 @@ class KernelAgreementTest {
             out.println("> norms " + norms(provider, headSize).hashCode());
             for (Op.Scores scores : SCORES) {
                 for (CacheType type : CacheType.values()) {
-                    if (type != CacheType.Q8_0 || headSize % CacheType.BLOCK == 0) {
+                    if (takes(type, headSize)) {
                         out.println("> attention " + headSize + " " + type + " "
                                 + attention(provider, 1, headSize, type, scores).hashCode());
                     }
@@ -440,6 +440,10 @@ class KernelAgreementTest {
         try (Kernels kernels = kernels(provider, threads)) {
             return attention(kernels, headSize, cacheType, scores, 45);
         }
+    }
+
+    static boolean takes(CacheType type, int headSize) {
+        return type == CacheType.F32 || type == CacheType.F16 || headSize % CacheType.BLOCK == 0;
     }
 
     /** So many tokens, and then one more, through six heads over three KV heads. */

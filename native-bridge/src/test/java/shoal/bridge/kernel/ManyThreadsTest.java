@@ -20,7 +20,13 @@ import shoal.bridge.model.arch.Architectures;
 @Tag("kernels")
 class ManyThreadsTest {
     @ParameterizedTest
-    @CsvSource({"gpt-oss-tiny, F16", "qwen35moe-tiny, Q8_0", "gemma2-tiny, F32", "deepseek32-tiny, F16"})
+    @CsvSource({
+        "gpt-oss-tiny, F16",
+        "qwen35moe-tiny, Q8_0",
+        "gemma2-tiny, F32",
+        "deepseek32-tiny, F16",
+        "qwen35moe-tiny, INT8"
+    })
     void anyNumberOfThreadsGivesTheBitsOfOne(String like, CacheType cache) {
         try (var model = new RandomSource(Recipe.of(like), FileType.F16, 1)) {
             float[][] expected = logits(model, cache, 1);

@@ -174,7 +174,7 @@ class NativeAgreementTest {
                 Kernels inParts = new HostKernels("native", operations(level, 1), 1)) {
             for (int headSize : new int[] {8, 16, 48, 64, 96, 128}) {
                 for (CacheType type : CacheType.values()) {
-                    if (type == CacheType.Q8_0 && headSize % CacheType.BLOCK != 0) {
+                    if (!KernelAgreementTest.takes(type, headSize)) {
                         continue;
                     }
                     for (Op.Scores scores : KernelAgreementTest.SCORES) {

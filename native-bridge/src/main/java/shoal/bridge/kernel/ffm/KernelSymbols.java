@@ -55,8 +55,8 @@ final class KernelSymbols {
                 "shoal_gate", FunctionDescriptor.ofVoid(JAVA_INT, JAVA_INT, ADDRESS, ADDRESS, JAVA_INT), critical);
         sumOfSquares = library.bind(
                 "shoal_sum_of_squares", FunctionDescriptor.of(JAVA_FLOAT, JAVA_INT, ADDRESS, JAVA_INT), critical);
-        attendBytes =
-                library.bind("shoal_attend_bytes", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_INT, JAVA_INT));
+        attendBytes = library.bind(
+                "shoal_attend_bytes", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT));
         attend = library.bind(
                 "shoal_attend",
                 FunctionDescriptor.of(
@@ -169,9 +169,9 @@ final class KernelSymbols {
         }
     }
 
-    long attendBytes(int size, int queries, int positions) {
+    long attendBytes(CacheType cache, int size, int queries, int positions) {
         try {
-            return (long) attendBytes.invokeExact(size, queries, positions);
+            return (long) attendBytes.invokeExact(cache.ordinal(), size, queries, positions);
         } catch (Throwable failure) {
             throw unexpected(failure);
         }
@@ -193,7 +193,7 @@ final class KernelSymbols {
         try {
             rc = (int) attend.invokeExact(
                     level.ordinal(),
-                    cacheNumber(shape.type()),
+                    shape.type().ordinal(),
                     pages,
                     sequence.keysOffset(block.layer(), block.kvHead()),
                     sequence.valuesOffset(block.layer(), block.kvHead()),
@@ -235,15 +235,6 @@ final class KernelSymbols {
         } catch (Throwable failure) {
             throw unexpected(failure);
         }
-    }
-
-    /** As shoal.h numbers them. */
-    private static int cacheNumber(CacheType type) {
-        return switch (type) {
-            case F32 -> 0;
-            case F16 -> 1;
-            case Q8_0 -> 2;
-        };
     }
 
     static RuntimeException unexpected(Throwable failure) {

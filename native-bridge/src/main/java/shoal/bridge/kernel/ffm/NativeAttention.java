@@ -3,12 +3,14 @@ package shoal.bridge.kernel.ffm;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import java.util.List;
+import shoal.bridge.internal.kernel.host.Int8Attention;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostSequence;
 
-/** Attention in C: a block on one thread, or a few long blocks on many. Both give the same bits, since no sum is divided. */
+/** Attention in C: a block on one thread, or a few long blocks on many. Both give the same bits. */
 final class NativeAttention {
     private static final int PAGE = HostSequence.PAGE_POSITIONS;
     private static final int RUN_PAGES = 4;
@@ -19,7 +21,9 @@ final class NativeAttention {
         ALL,
         SCORES,
         SHARES,
-        VALUES
+        VALUES,
+        SEGMENTS,
+        MERGE
     }
 
     record Part(Phase phase, int from, int to, MemorySegment shared) {
@@ -55,7 +59,10 @@ final class NativeAttention {
             starts[i + 1] = starts[i] + Math.ceilDiv(bytes(blocks.get(i), pages(blocks.get(i))), 64) * 64;
         }
         MemorySegment shared = scores.get().room(starts[blocks.size()]);
-        for (Phase phase : List.of(Phase.SCORES, Phase.SHARES, Phase.VALUES)) {
+        List<Phase> phases = type(blocks.getFirst()) == CacheType.INT8
+                ? List.of(Phase.SEGMENTS, Phase.MERGE)
+                : List.of(Phase.SCORES, Phase.SHARES, Phase.VALUES);
+        for (Phase phase : phases) {
             int[] firsts = new int[blocks.size() + 1];
             for (int i = 0; i < blocks.size(); i++) {
                 firsts[i + 1] = firsts[i] + units(phase, blocks.get(i));
@@ -82,11 +89,18 @@ final class NativeAttention {
 
     private static int units(Phase phase, AttentionBlock block) {
         return switch (phase) {
-            case ALL -> 1;
+            case ALL, MERGE -> 1;
+            case SEGMENTS ->
+                Math.ceilDiv(block.end(block.count() - 1), Int8Attention.SEGMENT)
+                        - block.first(0) / Int8Attention.SEGMENT;
             case SCORES -> Math.ceilDiv(pages(block), RUN_PAGES);
             case SHARES -> block.count();
             case VALUES -> size(block) / SumOrder.LANES;
         };
+    }
+
+    private static CacheType type(AttentionBlock block) {
+        return block.sequence().shape().type();
     }
 
     private static int size(AttentionBlock block) {
@@ -98,7 +112,7 @@ final class NativeAttention {
     }
 
     private long bytes(AttentionBlock block, int pages) {
-        return symbols.attendBytes(size(block), block.count(), pages * PAGE);
+        return symbols.attendBytes(type(block), size(block), block.count(), pages * PAGE);
     }
 
     private void call(AttentionBlock block, Part part) {

@@ -120,6 +120,7 @@ final class SelfCheck {
             case F32 -> 0x3015_08fb;
             case F16 -> 0x7037_62ae;
             case Q8_0 -> 0x6a3d_61b7;
+            case INT8 -> 0x4595_e019;
         };
     }
 

@@ -3,6 +3,7 @@ package shoal.bridge.kernel.host;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.IntConsumer;
 import shoal.bridge.kernel.PagedSequence;
 import shoal.bridge.kernel.StageBatch;
 
@@ -56,6 +57,26 @@ final class BatchRows {
 
     List<Placed> slices() {
         return slices;
+    }
+
+    /** Visits all rows. One thread takes those of a page, in their order: they share cache lines, and an int8 page's first key is its anchor. */
+    void forEachByPages(ComputePool pool, long workPerRow, IntConsumer action) {
+        pool.ranges(count(), pool.pieces(workPerRow * count()), (from, to) -> {
+            for (int row = nextPage(from), end = nextPage(to); row < end; row++) {
+                action.accept(row);
+            }
+        });
+    }
+
+    /** The first row from this one on that begins a page or a sequence. */
+    private int nextPage(int row) {
+        while (row > 0
+                && row < count()
+                && position(row) % HostSequence.PAGE_POSITIONS != 0
+                && sequence(row) == sequence(row - 1)) {
+            row++;
+        }
+        return row;
     }
 
     /** Drops all other rows. No operation may write the cache afterwards. */

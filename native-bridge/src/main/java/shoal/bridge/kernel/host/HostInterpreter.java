@@ -248,14 +248,12 @@ final class HostInterpreter {
     }
 
     private void store(int layer, Slot keys, Slot values, BatchRows tokens) {
-        int rows = tokens.count();
         float[] k = buffer(keys).values();
         float[] v = buffer(values).values();
-        pool.ranges(rows, pool.pieces(4L * rows * keys.width()), (from, to) -> {
-            for (int t = from; t < to; t++) {
-                tokens.sequence(t).store(layer, tokens.position(t), k, v, t * keys.width());
-            }
-        });
+        tokens.forEachByPages(
+                pool,
+                4L * keys.width(),
+                t -> tokens.sequence(t).store(layer, tokens.position(t), k, v, t * keys.width()));
     }
 
     private void gate(HostBuffer gate, HostBuffer up, Op.Gating gating, int rows) {

@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.stream.IntStream;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -22,7 +23,8 @@ import shoal.codec.internal.Internal;
  * <ul>
  *   <li>F32, F16: keys (S, 16 positions), so that a vector of positions lies together; values (16 positions, S);
  *   <li>Q8_0: keys per 32 values (16 scales of F16, then 32 times 16 bytes of levels); values per position, per 32 values, an F16
- *       scale and 32 bytes of levels.
+ *       scale and 32 bytes of levels;
+ *   <li>int8: as docs/internals/FORMATS.md describes.
  * </ul>
  */
 public final class HostSequence extends PagedSequence<HostPages.Page> implements SequenceMemory {
@@ -128,7 +130,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
 
     void storeRow(int part, int position, float[] values, int from) {
         CacheType type = shape.type() == CacheType.F32 ? CacheType.F32 : CacheType.F16;
-        storeValue(page(part, position), rowOffset(part, position), values, from, headSize(part), type);
+        storeValue(page(part, position), rowOffset(part, position), 0, values, from, headSize(part), type);
     }
 
     /** One number of a position's key, as attention sees it. */
@@ -145,13 +147,15 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                 float scale = Float.float16ToFloat(page.get(HALF, block + (long) Short.BYTES * slot));
                 yield scale * page.get(ValueLayout.JAVA_BYTE, keyLevel(block, column % BLOCK, slot));
             }
+            case INT8 -> Int8Page.key(page, keys, slot, headSize(layer))[column];
         };
     }
 
     /** One number of a position's value, as attention sees it. */
     public float value(int layer, int kvHead, int position, int column) {
         MemorySegment page = page(layer, position);
-        long start = valueStart(layer, kvHead, position);
+        long start = valuesOffset(layer, kvHead)
+                + position % PAGE_POSITIONS * shape.type().headBytes(headSize(layer));
         return switch (shape.type()) {
             case F32 -> page.get(FLOAT, start + (long) Float.BYTES * column);
             case F16 -> Float.float16ToFloat(page.get(HALF, start + (long) Short.BYTES * column));
@@ -160,12 +164,9 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                 yield Float.float16ToFloat(page.get(HALF, block))
                         * page.get(ValueLayout.JAVA_BYTE, block + Short.BYTES + column % BLOCK);
             }
+            case INT8 ->
+                Int8Page.value(page, valuesOffset(layer, kvHead), position % PAGE_POSITIONS, headSize(layer), column);
         };
-    }
-
-    private long valueStart(int layer, int kvHead, int position) {
-        return valuesOffset(layer, kvHead)
-                + position % PAGE_POSITIONS * shape.type().headBytes(headSize(layer));
     }
 
     private static long keyLevel(long block, int column, int slot) {
@@ -189,7 +190,8 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                     size);
             storeValue(
                     page(layer, position),
-                    valueStart(layer, head, position),
+                    valuesOffset(layer, head),
+                    position % PAGE_POSITIONS,
                     values,
                     offset + head * size,
                     size,
@@ -221,10 +223,13 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                     }
                 }
             }
+            case INT8 -> Int8Page.storeKey(page, to, slot, keys, from, size);
         }
     }
 
-    private void storeValue(MemorySegment page, long to, float[] values, int from, int size, CacheType type) {
+    private void storeValue(
+            MemorySegment page, long head, int slot, float[] values, int from, int size, CacheType type) {
+        long to = head + slot * type.headBytes(size);
         switch (type) {
             case F32 -> MemorySegment.copy(values, from, page, FLOAT, to, size);
             case F16 -> {
@@ -243,6 +248,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                     }
                 }
             }
+            case INT8 -> Int8Page.storeValue(page, head, slot, values, from, size);
         }
     }
 

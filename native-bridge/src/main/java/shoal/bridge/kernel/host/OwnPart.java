@@ -107,9 +107,10 @@ final class OwnPart {
         int width = op.keys().width();
         for (Span heads : division.heads(member, part.heads())) {
             int cachedFrom = pages == null ? 0 : heads.first();
-            host.pool.ranges(tokens.count(), host.pool.pieces(4L * tokens.count() * width), (from, to) -> {
-                for (int t = from; t < to; t++) {
-                    tokens.sequence(t)
+            tokens.forEachByPages(
+                    host.pool,
+                    4L * width,
+                    t -> tokens.sequence(t)
                             .store(
                                     ownPart(op.layer()),
                                     tokens.position(t),
@@ -117,9 +118,7 @@ final class OwnPart {
                                     values,
                                     t * width + cachedFrom * part.size(),
                                     heads.first() - cachedFrom,
-                                    heads.end() - cachedFrom);
-                }
-            });
+                                    heads.end() - cachedFrom));
         }
     }
 

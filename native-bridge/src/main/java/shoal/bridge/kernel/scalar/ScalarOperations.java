@@ -5,6 +5,9 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import shoal.bridge.internal.kernel.host.Int8Attention;
+import shoal.bridge.internal.kernel.host.LevelProducts;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
@@ -17,6 +20,9 @@ import shoal.codec.gguf.GgmlType;
 
 /** Every operation as its formula says; other CPU kernels fall back on it for what they have no faster loop for. */
 public final class ScalarOperations implements HostOperations {
+    private static final ThreadLocal<Int8Attention> INT8 =
+            ThreadLocal.withInitial(() -> new Int8Attention(LevelProducts.PLAIN));
+
     private static final Map<GgmlType, Dequantizer> TYPES = new EnumMap<>(GgmlType.class);
 
     static {
@@ -109,6 +115,10 @@ public final class ScalarOperations implements HostOperations {
     @Override
     public void attend(AttentionBlock block) {
         HostSequence sequence = block.sequence();
+        if (sequence.shape().type() == CacheType.INT8) {
+            INT8.get().attend(block);
+            return;
+        }
         int size = sequence.headSize(block.layer());
         float[] lanes = new float[SumOrder.LANES];
         float[] scores = new float[block.end(block.count() - 1)];

@@ -9,7 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import jdk.incubator.vector.FloatVector;
+import shoal.bridge.internal.kernel.host.Int8Attention;
 import shoal.bridge.kernel.ActivationScale;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -29,6 +31,8 @@ public final class VectorOperations implements HostOperations {
 
     private final ScalarOperations scalar = new ScalarOperations();
     private final ThreadLocal<VectorAttention> attention = ThreadLocal.withInitial(VectorAttention::new);
+    private final ThreadLocal<Int8Attention> int8 =
+            ThreadLocal.withInitial(() -> new Int8Attention(new VectorLevelProducts()));
     private final Map<GgmlType, MatrixKernel> kernels = new EnumMap<>(GgmlType.class);
 
     public VectorOperations() {
@@ -156,7 +160,11 @@ public final class VectorOperations implements HostOperations {
 
     @Override
     public void attend(AttentionBlock block) {
-        attention.get().attend(block);
+        if (block.sequence().shape().type() == CacheType.INT8) {
+            int8.get().attend(block);
+        } else {
+            attention.get().attend(block);
+        }
     }
 
     @Override

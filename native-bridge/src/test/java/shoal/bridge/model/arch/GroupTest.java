@@ -352,6 +352,9 @@ class GroupTest {
                     try (ModelFile file = random(wide, type);
                             HostKernels two = cpu(2)) {
                         compare(file, new StageSettings(two, CONTEXT, CacheType.Q8_0), GroupTest::session, 3);
+                        if (type == FileType.Q8_0) {
+                            compare(file, new StageSettings(two, CONTEXT, CacheType.INT8), GroupTest::session, 3);
+                        }
                     }
                 }));
     }

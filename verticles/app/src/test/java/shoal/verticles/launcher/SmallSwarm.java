@@ -74,6 +74,9 @@ final class SmallSwarm implements AutoCloseable {
     /** Replaces each frame that a stage sends on. */
     volatile UnaryOperator<Frame> onSend = UnaryOperator.identity();
 
+    /** The cache of the one process that {@link #assertAnswers} compares with. */
+    CacheType cache = CacheType.F16;
+
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
 
     private final Path directory;
@@ -252,7 +255,7 @@ final class SmallSwarm implements AutoCloseable {
         try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.providerFor("auto", "cpu"), 1, 0))
                         .kernels();
-                var alone = LocalGenerator.open(file, new StageSettings(kernels, 512, CacheType.F16))) {
+                var alone = LocalGenerator.open(file, new StageSettings(kernels, 512, cache))) {
             expected = alone.generate(prompt, tokens, sampling, _ -> {}).tokens();
         }
         var heard = new AtomicInteger();

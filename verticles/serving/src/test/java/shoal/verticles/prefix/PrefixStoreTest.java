@@ -258,7 +258,7 @@ class PrefixStoreTest {
     void typesAreConvertedAsTheEngineRounds() throws IOException {
         model("llama-tiny");
         Stage exact = stage(0, layers - 1, CacheType.F32);
-        for (CacheType type : List.of(CacheType.F16, CacheType.Q8_0)) {
+        for (CacheType type : List.of(CacheType.F16, CacheType.Q8_0, CacheType.INT8)) {
             var engine = (HostSequence) read(stage(0, layers - 1, type), PROMPT);
             var converted = (HostSequence) own(exact.openSequence());
             prefill(exact, Arrays.copyOf(PROMPT, 64), type, converted);

@@ -29,7 +29,7 @@ final class ComputeOptions {
             names = "--cache-type",
             paramLabel = "TYPE",
             defaultValue = LocalModel.DEFAULT_CACHE,
-            description = "The type of the KV cache: f32, f16 or q8_0 (default ${DEFAULT-VALUE}).")
+            description = "The type of the KV cache: f32, f16, q8_0 or int8 (default ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 

@@ -26,7 +26,7 @@ public final class ContextOptions {
     @Option(
             names = "--cache-type",
             paramLabel = "TYPE",
-            description = "The type of the KV cache: f32, f16 or q8_0 (default f16).")
+            description = "The type of the KV cache: f32, f16, q8_0 or int8 (default f16).")
     private @Nullable String cacheType;
 
     public boolean areGiven() {

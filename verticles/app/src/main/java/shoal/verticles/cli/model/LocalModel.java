@@ -67,7 +67,7 @@ public final class LocalModel implements AutoCloseable {
      * As above, if a look at the metadata and the tokenizer finds nothing against it. Only then do the tensors of an arriving model travel.
      *
      * @param deviceLayers how many layers devices take, or {@link SplitKernels#AS_MANY_AS_FIT}
-     * @param cacheType how keys and values are kept: f32, f16 or q8_0
+     * @param cacheType how keys and values are kept: f32, f16, q8_0 or int8
      * @param maxContext most positions of a sequence; the model's own limit if that is less
      * @param check throws if it finds something; it gives the bytes that paged experts may take, or 0 to map them all
      */

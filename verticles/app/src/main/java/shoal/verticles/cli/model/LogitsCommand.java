@@ -39,7 +39,7 @@ public final class LogitsCommand implements Callable<Integer> {
             names = "--cache-type",
             paramLabel = "TYPE",
             defaultValue = "f32",
-            description = "The type of the KV cache: f32, f16 or q8_0 (default ${DEFAULT-VALUE}).")
+            description = "The type of the KV cache: f32, f16, q8_0 or int8 (default ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 

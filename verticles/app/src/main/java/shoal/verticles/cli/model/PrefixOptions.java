@@ -41,7 +41,7 @@ final class PrefixOptions {
             names = "--prefill-type",
             paramLabel = "TYPE",
             description =
-                    "How keys and values travel: f16, q8_0 or f32 (default: as --cache-type, which keeps the output the same).")
+                    "How keys and values travel: f16, q8_0, int8 or f32 (default: as --cache-type, which keeps the output the same).")
     private @Nullable String prefillType;
 
     private int cachedTokens;

@@ -1,0 +1,5 @@
+/** Attention in integers. */
+@NullMarked
+package shoal.bridge.internal.kernel.host;
+
+import org.jspecify.annotations.NullMarked;
