@@ -8,10 +8,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
@@ -22,7 +25,7 @@ import shoal.codec.base.LayerRange;
 
 /**
  * A model opened for measuring, as {@code llama-bench} measures: random tokens, a prompt in chunks with the logits behind their
- * last tokens; or tokens one by one, each with its logits. The KV cache is F16, the default of both.
+ * last tokens; or tokens one by one, each with its logits.
  */
 final class Engine implements AutoCloseable {
     private static final long SEED = 11;
@@ -53,7 +56,7 @@ final class Engine implements AutoCloseable {
     }
 
     /** @param provider of kernels, auto for the fastest */
-    static Engine open(Path model, String provider, int threads, int context) throws IOException {
+    static Engine open(Path model, String provider, int threads, int context, CacheType cache) throws IOException {
         long started = System.nanoTime();
         ModelFile file = ModelFile.open(model);
         var settings = new KernelSettings(provider.equals("auto") ? null : provider, threads);
@@ -64,7 +67,7 @@ final class Engine implements AutoCloseable {
         Stage stage = Architectures.open(
                 file,
                 new LayerRange(0, config.layers() - 1),
-                new StageSettings(kernels, Math.min(context, config.contextLength()), CacheType.F16));
+                new StageSettings(kernels, Math.min(context, config.contextLength()), cache));
         return new Engine(file, kernels, stage, threads, (System.nanoTime() - started) / 1e9);
     }
 
@@ -92,6 +95,15 @@ final class Engine implements AutoCloseable {
         prefix = shorter == prefix ? sequence : prefix;
         shorter.close();
         return rate;
+    }
+
+    /** The same behind depth tokens. */
+    double prefill(int tokens, int depth) {
+        try (SequenceMemory sequence = behind(depth)) {
+            long started = System.nanoTime();
+            fill(sequence, depth + tokens);
+            return tokens / ((System.nanoTime() - started) / 1e9);
+        }
     }
 
     /**
@@ -161,8 +173,28 @@ final class Engine implements AutoCloseable {
         if (prefix.resumePoint(Math.min(depth, prefix.length())) != Math.min(depth, prefix.length())) {
             prefix.truncate(0); // Windows and states cannot go back to there.
         }
+        repeatFirstChunk(depth);
         fill(prefix, depth);
         return prefix.fork(depth);
+    }
+
+    /** Dense attention takes as long over any keys and values, and computing 16,000 positions would take many minutes. */
+    private void repeatFirstChunk(int depth) {
+        CacheShape shape = prefix.shape();
+        if (depth - prefix.length() < 2 * CHUNK
+                || shape.needsSnapshots()
+                || shape.parts().stream().anyMatch(part -> part.kind() != CachePart.Kind.KEYS_AND_VALUES)) {
+            return;
+        }
+        fill(prefix, CHUNK);
+        prefix.truncate(CHUNK);
+        while (prefix.length() < depth) {
+            try (Arena copying = Arena.ofShared()) {
+                var pages = KeyValuePages.allocate(shape, Math.min(CHUNK, depth - prefix.length()), copying);
+                prefix.copyTo(pages);
+                prefix.copyFrom(KeyValuePages.in(pages.sealed(), shape, prefix.length(), pages.positions()));
+            }
+        }
     }
 
     private void fill(SequenceMemory sequence, int length) {

@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -15,6 +17,7 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.ProcessMemory;
 import shoal.bench.report.Report;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.Recipe;
 import shoal.bridge.model.ModelFile;
@@ -63,7 +66,7 @@ public final class EngineCommand extends BenchCommand {
     @Option(
             names = "--depth",
             paramLabel = "N",
-            description = "Also time generation behind so many tokens (default: " + PUBLISHED_DEPTH
+            description = "Also time prompt and generation behind so many tokens (default: " + PUBLISHED_DEPTH
                     + " for SmolLM2 in the default set, else 0).")
     private @Nullable Integer depth;
 
@@ -76,6 +79,21 @@ public final class EngineCommand extends BenchCommand {
 
     @Option(names = "--peer-option", paramLabel = "TEXT", description = "One more option for all peers.")
     private List<String> peerOptions = new ArrayList<>();
+
+    @Option(
+            names = "--options-of",
+            paramLabel = "NAME=OPTIONS",
+            description = "Options for one peer, such as 'ik=-ctk q8_0 -ctv q8_0'.")
+    private Map<String, String> optionsOf = new HashMap<>();
+
+    @Option(
+            names = "--cache-types",
+            split = ",",
+            defaultValue = "f16",
+            paramLabel = "TYPE",
+            description = "Shoal's KV caches, one row for each (default: ${DEFAULT-VALUE}).")
+    @SuppressWarnings("NullAway.Init")
+    private List<String> cacheTypes;
 
     @Option(
             names = "--threads",
@@ -152,15 +170,13 @@ public final class EngineCommand extends BenchCommand {
         if (depth != null && depth < 0) {
             throw new IllegalArgumentException("--depth is " + depth + "; it must be 0 or more.");
         }
-        var rivals = new ArrayList<LlamaBench>();
-        for (String peer : peers) {
-            rivals.add(LlamaBench.parse(peer, peerOptions));
-        }
+        List<LlamaBench> rivals = rivals();
+        List<CacheType> caches = cacheTypes.stream().map(CacheType::of).toList();
         if (!asFor.isEmpty()) {
             return predict();
         }
         if (!steps.isEmpty()) {
-            return measureSteps(rivals);
+            return measureSteps(rivals, caches);
         }
         var report = new Report("engine", Machine.described())
                 .setting("prompt", prompt)
@@ -172,7 +188,9 @@ public final class EngineCommand extends BenchCommand {
         List<Entry> entries = entries(report);
         entries.forEach(entry -> requireContext(entry.model()));
         var race = new EngineRace(
-                new EngineRace.Settings(kernels, rivals, prompt, generate, rounds), report, EngineCommand::progress);
+                new EngineRace.Settings(kernels, caches, rivals, prompt, generate, rounds),
+                report,
+                EngineCommand::progress);
         for (Entry entry : entries) {
             int behind = depthOf(entry, report);
             for (int count : threads) {
@@ -184,6 +202,23 @@ public final class EngineCommand extends BenchCommand {
         }
         race.summarise();
         return report;
+    }
+
+    private List<LlamaBench> rivals() throws IOException {
+        var rivals = new ArrayList<LlamaBench>();
+        var unused = new TreeSet<>(optionsOf.keySet());
+        for (String peer : peers) {
+            String name = peer.split("=", 2)[0];
+            var options = new ArrayList<>(peerOptions);
+            if (unused.remove(name)) {
+                options.addAll(List.of(optionsOf.getOrDefault(name, "").strip().split("\\s+")));
+            }
+            rivals.add(LlamaBench.parse(peer, options));
+        }
+        if (!unused.isEmpty()) {
+            throw new IllegalArgumentException("--options-of names no peer. Add --peer " + unused.first() + "=PATH.");
+        }
+        return rivals;
     }
 
     private Report predict() throws IOException {
@@ -214,7 +249,8 @@ public final class EngineCommand extends BenchCommand {
         return report;
     }
 
-    private Report measureSteps(List<LlamaBench> rivals) throws IOException, InterruptedException {
+    private Report measureSteps(List<LlamaBench> rivals, List<CacheType> caches)
+            throws IOException, InterruptedException {
         var sizes = new TreeSet<>(steps);
         if (sizes.first() < 1) {
             throw new IllegalArgumentException("--steps has " + sizes.first() + "; each must be 1 or more.");
@@ -228,7 +264,9 @@ public final class EngineCommand extends BenchCommand {
         for (Entry entry : entries(report)) {
             for (int count : threads) {
                 for (String provider : kernels) {
-                    race.run(entry.model(), provider, count, behind);
+                    for (CacheType type : caches) {
+                        race.run(entry.model(), provider, type, count, behind);
+                    }
                 }
             }
         }
@@ -245,7 +283,7 @@ public final class EngineCommand extends BenchCommand {
     private int depthOf(Entry entry, Report report) {
         int wanted = Objects.requireNonNullElse(depth, entry.depth());
         RacedModel model = entry.model();
-        if (wanted > model.contextLength() - generate) {
+        if (wanted > model.contextLength() - Math.max(prompt, generate)) {
             report.note(model.name() + " is not timed behind " + wanted + " tokens: its context has "
                     + model.contextLength());
             return 0;

@@ -9,9 +9,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
 import shoal.bench.report.Spread;
+import shoal.bridge.kernel.CacheType;
 
 /** Lets Shoal and its peers take turns on one model after another, and writes rows, ratios and their ranges to a report. */
 final class EngineRace {
@@ -25,13 +27,20 @@ final class EngineRace {
     private static final double AIM_OF_BANDWIDTH = 0.85;
 
     /** What all races of a run share; prompt and generate count tokens. */
-    record Settings(List<String> kernels, List<LlamaBench> rivals, int prompt, int generate, int rounds) {}
+    record Settings(
+            List<String> kernels,
+            List<CacheType> caches,
+            List<LlamaBench> rivals,
+            int prompt,
+            int generate,
+            int rounds) {}
 
     /** What is timed. */
     private enum Phase {
         PROMPT("prompt"),
         GENERATION("generation"),
-        DEEP("generation at depth");
+        DEEP("generation at depth"),
+        DEEP_PROMPT("prompt at depth");
 
         private final String label;
 
@@ -41,28 +50,20 @@ final class EngineRace {
     }
 
     /** One contestant's tokens a second, round by round; NaN where there is no figure. */
-    private record Runs(
-            List<Double> prompt,
-            List<Double> generation,
-            List<Double> deep,
-            List<Double> shares,
-            List<Double> bandwidths) {
+    private record Runs(Map<Phase, List<Double>> rates, List<Double> shares, List<Double> bandwidths) {
         Runs() {
-            this(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+            this(new EnumMap<>(Phase.class), new ArrayList<>(), new ArrayList<>());
         }
 
-        void add(double promptRate, double generationRate, double deepRate) {
-            prompt.add(promptRate);
-            generation.add(generationRate);
-            deep.add(deepRate);
+        void add(LlamaBench.Rates shallow, LlamaBench.Rates deep) {
+            of(Phase.PROMPT).add(shallow.prefill());
+            of(Phase.GENERATION).add(shallow.decode());
+            of(Phase.DEEP).add(deep.decode());
+            of(Phase.DEEP_PROMPT).add(deep.prefill());
         }
 
         List<Double> of(Phase phase) {
-            return switch (phase) {
-                case PROMPT -> prompt;
-                case GENERATION -> generation;
-                case DEEP -> deep;
-            };
+            return rates.computeIfAbsent(phase, _ -> new ArrayList<>());
         }
     }
 
@@ -77,22 +78,28 @@ final class EngineRace {
         this.progress = progress;
     }
 
-    /** @param depth generation is also timed behind so many tokens; 0 leaves that out */
+    /** @param depth prompt and generation are also timed behind so many tokens; 0 leaves that out */
     void run(RacedModel model, int threads, int depth) throws IOException, InterruptedException {
         String race = model.name() + ", " + threads + " threads";
         var ours = new LinkedHashMap<ShoalSide, Runs>();
         var theirs = new LinkedHashMap<String, Runs>();
         try {
             for (String kernels : settings.kernels()) {
-                ShoalSide side = ShoalSide.start(
-                        model.file(), kernels, threads, Math.max(settings.prompt(), depth + settings.generate()));
-                if (ours.keySet().stream().anyMatch(other -> other.kernels().equals(side.kernels()))) {
-                    side.close(); // auto is one of the others
-                    continue;
+                for (CacheType cache : settings.caches()) {
+                    ShoalSide side = ShoalSide.start(
+                            model.file(),
+                            kernels,
+                            threads,
+                            depth + Math.max(settings.prompt(), settings.generate()),
+                            cache);
+                    if (ours.keySet().stream().anyMatch(other -> other.kernels().equals(side.kernels()))) {
+                        side.close(); // auto is one of the others
+                        continue;
+                    }
+                    ours.put(side, new Runs());
+                    progress.accept(race + ": shoal " + side.kernels() + " warms up …");
+                    warmUp(side, model);
                 }
-                ours.put(side, new Runs());
-                progress.accept(race + ": shoal " + side.kernels() + " warms up …");
-                warmUp(side, model);
             }
             ShoalSide first = ours.firstEntry().getKey();
             double inCache = first.kernels().startsWith("native") ? overMemory(first, model, threads) : Double.NaN;
@@ -107,7 +114,7 @@ final class EngineRace {
                         takeTurn(rival, model, threads, depth, runs);
                     } catch (IOException failure) {
                         report.rivalFailed(race, race + ": " + rival.name() + " failed: " + failure.getMessage());
-                        runs.add(Double.NaN, Double.NaN, Double.NaN);
+                        runs.add(LlamaBench.Rates.NONE, LlamaBench.Rates.NONE);
                     }
                 }
             }
@@ -122,11 +129,17 @@ final class EngineRace {
                     "read GB/s",
                     median(runs.bandwidths()) / 1e9,
                     "from the cache",
-                    side == first ? inCache * median(runs.generation()) : Double.NaN,
+                    side == first ? inCache * median(runs.of(Phase.GENERATION)) : Double.NaN,
                     "load s",
                     side.loadSeconds()));
             theirs.forEach((name, runs) -> row(model, threads, name, runs, lead(firstRuns, runs)));
             ours.forEach((side, runs) -> ratios(race, model, side, runs, theirs, side == first));
+            ours.forEach((side, runs) -> {
+                if (side != first) {
+                    report.note(race + ", shoal " + first.kernels() + " over " + side.kernels() + ": "
+                            + describeLead(firstRuns, runs));
+                }
+            });
             report.ratio(
                     race + ", shoal " + first.kernels() + ": share of read bandwidth in generation",
                     Spread.of(firstRuns.shares()),
@@ -187,8 +200,24 @@ final class EngineRace {
         double prompt = side.ask("prefill " + settings.prompt());
         runs.shares().add(side.ask(share(model)));
         runs.bandwidths().add(side.ask("bandwidth"));
-        double deep = depth == 0 ? Double.NaN : side.ask("decode " + settings.generate() + " " + depth);
-        runs.add(prompt, side.ask("decode " + settings.generate()), deep);
+        LlamaBench.Rates deep = depth == 0
+                ? LlamaBench.Rates.NONE
+                : new LlamaBench.Rates(
+                        side.ask("prefill " + settings.prompt() + " " + depth),
+                        side.ask("decode " + settings.generate() + " " + depth),
+                        depth);
+        runs.add(new LlamaBench.Rates(prompt, side.ask("decode " + settings.generate()), 0), deep);
+    }
+
+    private static String describeLead(Runs ours, Runs theirs) {
+        var text = new StringJoiner(", ");
+        for (Phase phase : Phase.values()) {
+            double ratio = ratio(ours.of(phase), List.of(theirs.of(phase)));
+            if (!Double.isNaN(ratio)) {
+                text.add(String.format(Locale.ROOT, "%s %.2f ×", phase.label, ratio));
+            }
+        }
+        return text.toString();
     }
 
     /** The cells of our rates over one peer's. */
@@ -206,22 +235,25 @@ final class EngineRace {
     private void takeTurn(LlamaBench rival, RacedModel model, int threads, int depth, Runs runs)
             throws IOException, InterruptedException {
         LlamaBench.Rates rates = rival.run(model.file(), threads, settings.prompt(), settings.generate(), 0);
-        double deep = Double.NaN;
+        LlamaBench.Rates deep = LlamaBench.Rates.NONE;
         if (depth > 0 && rates.depth() == LlamaBench.NO_DEPTH) {
-            deep = rival.decodeBehind(model.file(), threads, depth, settings.generate());
+            deep = rival.behind(model.file(), threads, settings.prompt(), settings.generate(), depth);
         } else if (depth > 0) {
-            deep = rival.run(model.file(), threads, 0, settings.generate(), depth)
-                    .decode();
+            deep = rival.run(model.file(), threads, settings.prompt(), settings.generate(), depth);
         }
-        runs.add(rates.prefill(), rates.decode(), deep);
+        runs.add(rates, deep);
     }
 
     private void row(RacedModel model, int threads, String engine, Runs runs, Object... more) {
         var cells = new ArrayList<Object>(List.of("model", model.name(), "threads", threads, "engine", engine));
-        cells.addAll(
-                List.of("prompt tokens/s", median(runs.prompt()), "generated tokens/s", median(runs.generation())));
-        if (!Double.isNaN(median(runs.deep()))) {
-            cells.addAll(List.of("at depth", median(runs.deep())));
+        cells.addAll(List.of(
+                "prompt tokens/s",
+                median(runs.of(Phase.PROMPT)),
+                "generated tokens/s",
+                median(runs.of(Phase.GENERATION))));
+        if (!Double.isNaN(median(runs.of(Phase.DEEP)))) {
+            cells.addAll(List.of(
+                    "at depth", median(runs.of(Phase.DEEP)), "prompt at depth", median(runs.of(Phase.DEEP_PROMPT))));
         }
         cells.addAll(List.of(more));
         report.row(cells.toArray());
@@ -240,7 +272,10 @@ final class EngineRace {
                     runs.of(phase),
                     others.stream().map(other -> other.of(phase)).toList());
             if (!Double.isNaN(ratio)) {
-                report.ratio(what + phase.label, ratio, fast ? model.aim(phase == Phase.PROMPT) : 1.0);
+                report.ratio(
+                        what + phase.label,
+                        ratio,
+                        fast ? model.aim(phase == Phase.PROMPT || phase == Phase.DEEP_PROMPT) : 1.0);
                 if (inHeadline) {
                     ranges.computeIfAbsent(phase, _ -> new DoubleSummaryStatistics())
                             .accept(ratio);

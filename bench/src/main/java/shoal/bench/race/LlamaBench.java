@@ -11,6 +11,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -26,11 +28,17 @@ import tools.jackson.databind.json.JsonMapper;
 public record LlamaBench(String name, Path program, List<String> extra) {
     private static final long MAX_MINUTES = 30;
 
+    /** The columns are PP, TG, N_KV, T_PP, S_PP, T_TG and S_TG. */
+    private static final Pattern SWEEP_ROW =
+            Pattern.compile("\\|\\d+\\|\\d+\\|(\\d+)\\|[\\d.]+\\|([\\d.]+)\\|[\\d.]+\\|([\\d.]+)\\|");
+
     /** The depth of a program that prints none, and so has no option {@code -d}. */
     static final int NO_DEPTH = -1;
 
     /** Tokens a second, NaN where the program did not say; and behind how many tokens it generated. */
-    public record Rates(double prefill, double decode, int depth) {}
+    public record Rates(double prefill, double decode, int depth) {
+        static final Rates NONE = new Rates(Double.NaN, Double.NaN, 0);
+    }
 
     /** {@code NAME=PATH}, or a path alone. @throws IOException if there is no such program */
     public static LlamaBench parse(String text, List<String> extra) throws IOException {
@@ -59,8 +67,32 @@ public record LlamaBench(String name, Path program, List<String> extra) {
         return rates;
     }
 
-    /** Tokens a second behind a prompt, for a program without {@code -d}: ik_llama.cpp's has {@code -gp} for that. */
-    double decodeBehind(Path model, int threads, int depth, int generate) throws IOException, InterruptedException {
+    /**
+     * The rates behind a depth, for a program without {@code -d}. ik_llama.cpp has llama-sweep-bench for that, beside its llama-bench.
+     * Without that program, only generation is timed.
+     */
+    Rates behind(Path model, int threads, int prompt, int generate, int depth)
+            throws IOException, InterruptedException {
+        Path sweep = program.resolveSibling("llama-sweep-bench");
+        if (!Files.isExecutable(sweep)) {
+            return new Rates(Double.NaN, decodeBehind(model, threads, depth, generate), depth);
+        }
+        // The sweep goes in whole prompts. Stopping short of the depth favours the peer.
+        int reached = depth / prompt * prompt;
+        String options = "-c " + (reached + prompt) + " -b " + prompt + " -ub " + prompt + " -n " + generate;
+        for (String line : output(UnaryOperator.identity(), sweep, model, threads, options)
+                .lines()
+                .toList()) {
+            Matcher row = SWEEP_ROW.matcher(line.replace(" ", ""));
+            if (row.lookingAt() && Integer.parseInt(row.group(1)) == reached) {
+                return new Rates(Double.parseDouble(row.group(2)), Double.parseDouble(row.group(3)), reached);
+            }
+        }
+        throw noRate();
+    }
+
+    private double decodeBehind(Path model, int threads, int depth, int generate)
+            throws IOException, InterruptedException {
         for (JsonNode test :
                 tests(UnaryOperator.identity(), model, threads, "-p 0 -n 0 -r 1 -gp " + depth + "," + generate)) {
             if (test.path("n_prompt").asInt(0) == depth && test.path("n_gen").asInt(0) == generate) {
@@ -90,8 +122,17 @@ public record LlamaBench(String name, Path program, List<String> extra) {
 
     private JsonNode tests(UnaryOperator<List<String>> around, Path model, int threads, String options)
             throws IOException, InterruptedException {
-        var command = new ArrayList<>(
-                List.of(program.toString(), "-m", model.toString(), "-t", String.valueOf(threads), "-o", "json"));
+        try {
+            return array(output(around, program, model, threads, "-o json " + options));
+        } catch (JacksonException notJson) {
+            throw new IOException(name + " printed no JSON: " + notJson.getOriginalMessage(), notJson);
+        }
+    }
+
+    private String output(UnaryOperator<List<String>> around, Path binary, Path model, int threads, String options)
+            throws IOException, InterruptedException {
+        var command =
+                new ArrayList<>(List.of(binary.toString(), "-m", model.toString(), "-t", String.valueOf(threads)));
         command.addAll(List.of(options.split(" ")));
         command.addAll(extra);
         Path errors = Files.createTempFile("shoal-peer-", ".log");
@@ -107,9 +148,7 @@ public record LlamaBench(String name, Path program, List<String> extra) {
                 throw new IOException(name + " ended with " + (process.isAlive() ? "no end" : "" + process.exitValue())
                         + ": " + lastLine(errors));
             }
-            return array(out);
-        } catch (JacksonException notJson) {
-            throw new IOException(name + " printed no JSON: " + lastLine(errors), notJson);
+            return out;
         } finally {
             process.destroyForcibly();
             Files.deleteIfExists(errors);

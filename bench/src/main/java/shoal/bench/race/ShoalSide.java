@@ -8,6 +8,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
+import shoal.bridge.kernel.CacheType;
 import shoal.verticles.cli.Relaunch;
 
 /** An {@link EngineWorker} and how one talks to it. */
@@ -18,7 +20,7 @@ public final class ShoalSide implements AutoCloseable {
     private final double loadSeconds;
     private final String kernels;
 
-    private ShoalSide(Process process) throws IOException {
+    private ShoalSide(Process process, CacheType cache) throws IOException {
         this.process = process;
         in = new PrintStream(process.getOutputStream(), true, StandardCharsets.UTF_8);
         out = process.inputReader(StandardCharsets.UTF_8);
@@ -28,11 +30,16 @@ public final class ShoalSide implements AutoCloseable {
         }
         int space = first.indexOf(' ');
         loadSeconds = Double.parseDouble(first.substring(0, space));
-        kernels = first.substring(space + 1);
+        kernels = first.substring(space + 1)
+                + (cache == CacheType.F16 ? "" : " " + cache.name().toLowerCase(Locale.ROOT));
     }
 
     /** Starts it, and waits until the model is open. */
     public static ShoalSide start(Path model, String kernels, int threads, int context) throws IOException {
+        return start(model, kernels, threads, context, CacheType.F16);
+    }
+
+    static ShoalSide start(Path model, String kernels, int threads, int context, CacheType cache) throws IOException {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(Relaunch.FLAGS);
@@ -42,8 +49,9 @@ public final class ShoalSide implements AutoCloseable {
                 model.toString(),
                 kernels,
                 String.valueOf(threads),
-                String.valueOf(context)));
-        return new ShoalSide(new ProcessBuilder(command).start());
+                String.valueOf(context),
+                cache.name()));
+        return new ShoalSide(new ProcessBuilder(command).start(), cache);
     }
 
     /** How long opening the model took. */
@@ -51,7 +59,7 @@ public final class ShoalSide implements AutoCloseable {
         return loadSeconds;
     }
 
-    /** The kernels' own name, such as vector-512. */
+    /** The kernels' own name, such as vector-512, and the cache type unless it is f16. */
     public String kernels() {
         return kernels;
     }

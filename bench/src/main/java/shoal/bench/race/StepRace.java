@@ -8,6 +8,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
+import shoal.bridge.kernel.CacheType;
 
 /**
  * Times whole steps of a few tokens, such as those that verify a draft. Shoal computes the logits of all tokens behind a short prompt.
@@ -23,12 +24,13 @@ record StepRace(
     private static final long WARM_UP_NANOS = 8_000_000_000L;
     private static final int MOST_WARM_UPS = 20;
 
-    void run(RacedModel model, String kernels, int threads, int depth) throws IOException, InterruptedException {
+    void run(RacedModel model, String kernels, CacheType cache, int threads, int depth)
+            throws IOException, InterruptedException {
         if ((long) depth + sizes.last() > model.contextLength()) {
             throw new IllegalArgumentException(model.name() + " has a context of " + model.contextLength()
                     + " tokens. Lower --steps or --depth, so that they fit it together.");
         }
-        try (ShoalSide side = ShoalSide.start(model.file(), kernels, threads, depth + sizes.last())) {
+        try (ShoalSide side = ShoalSide.start(model.file(), kernels, threads, depth + sizes.last(), cache)) {
             String race = model.name() + ", " + threads + " threads, shoal " + side.kernels();
             progress.accept(race + " warms up …");
             long begun = System.nanoTime();

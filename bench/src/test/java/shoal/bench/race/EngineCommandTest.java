@@ -161,6 +161,32 @@ class EngineCommandTest {
     }
 
     @Test
+    @Tag("deep")
+    @Tag("benches")
+    @DisabledOnOs(OS.WINDOWS)
+    void timesPromptsAtDepthWithEachCacheAndAPeersOwnOptions() throws Exception {
+        Path ik = script("ik", "echo '[{\"n_prompt\":8,\"avg_ts\":1},{\"n_gen\":4,\"avg_ts\":1}]'");
+        script(
+                "llama-sweep-bench",
+                "case \"$*\" in *'-ctk q8_0') printf '| 8 | 4 | %s | 0.1 | %s | 0.2 | 3.00 |\\n' 1088 9.00 1096 2.00;; esac");
+        Path file = folder.resolve("report.json");
+        var options = new ArrayList<>(
+                List.of(("--like llama-tiny --types Q8_0 --prompt 8 --generate 4 --depth 1100 --rounds 1"
+                                + " --no-memory --cache-types int8,f16 --cache " + folder + " --report " + file
+                                + " --peer ik=" + ik)
+                        .split(" ")));
+        options.add("--options-of=ik=-ctk q8_0");
+        assertEquals(0, new CommandLine(new EngineCommand()).execute(options.toArray(String[]::new)));
+        JsonNode rows = JsonMapper.shared().readTree(Files.readString(file)).get("rows");
+        assertTrue(rows.at("/0/engine").asString().endsWith(" int8"), rows::toString);
+        assertEquals(
+                rows.at("/0/prompt at depth").asDouble() / 2,
+                rows.at("/2/lead: prompt at depth").asDouble(),
+                1e-6);
+        assertEquals(3, rows.at("/2/at depth").asDouble());
+    }
+
+    @Test
     void callsNoAimReachedOnceARivalFailed() {
         var report =
                 new Report("engine", Machine.described()).ratio("high", 2, 1.5).ratio("low", 1, 1.5);
