@@ -883,7 +883,7 @@ class HouseTest {
         may("bench.nat", "codec.base", "codec.wire");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.precision", "codec.base", "codec.gguf", "codec.wire", "verticles.config");
-        may("bench.precision", "verticles.cli.files");
+        may("bench.precision", "bridge.model.text", "verticles.cli.files");
         may("bench.scale", "bench.report", "codec.base", "codec.dht.world", "codec.swarm.world", "codec.wire");
         may("bench.scale", "verticles.bus", "verticles.dht", "verticles.identity", "verticles.quic");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");

@@ -13,6 +13,7 @@ import shoal.bench.gpu.GpuCommand;
 import shoal.bench.micro.HashCommand;
 import shoal.bench.micro.MatMulCommand;
 import shoal.bench.nat.NatCommand;
+import shoal.bench.precision.DivergenceCommand;
 import shoal.bench.precision.PrecisionCommand;
 import shoal.bench.race.BandwidthCommand;
 import shoal.bench.race.BrowserCommand;
@@ -47,6 +48,7 @@ import shoal.verticles.environment.Environment;
             MatMulCommand.class,
             NatCommand.class,
             PrecisionCommand.class,
+            DivergenceCommand.class,
             DocumentsCommand.class,
             SwarmCommand.class,
             ClusterCommand.class,
