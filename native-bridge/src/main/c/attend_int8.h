@@ -36,7 +36,7 @@ INLINE float reach_of(i16s magnitudes) {
     return f_first(f_of_bits(i_all(i_highest(i_max(magnitudes, i_of_bits(f_all(LEAST_REACH)))))));
 }
 
-INLINE __m128i levels_of(f16s x, float inverse, int less) {
+INLINE __m128i rounded_bytes(f16s x, float inverse, int less) {
     return bytes_of(i_sub(i_of_bits(f_fma(x, f_all(inverse), f_all(ROUND))), i_of_bits(f_all(ROUND + less))));
 }
 
@@ -65,7 +65,7 @@ static void quantise_query(const struct attention *a, const struct int8_block *b
     float reach = reach_of(most);
     int8_t *levels = b->levels + i * size;
     for (int c = 0; c < size; c += 16) {
-        _mm_storeu_si128((__m128i *)(levels + c), levels_of(f_load(rotated + c), QUERY_LEVELS / reach, 0));
+        _mm_storeu_si128((__m128i *)(levels + c), rounded_bytes(f_load(rotated + c), QUERY_LEVELS / reach, 0));
     }
     for (int c = 0; c < size; c++) {
         sum += levels[c];
@@ -120,7 +120,7 @@ INLINE void weigh(int sees_all, int size, int start, const struct run *values, s
     q->weight_scale = reach * (1.0f / WEIGHT_LEVELS);
 #pragma GCC unroll 4
     for (int p = 0; p < RUN_PAGES; p++) {
-        __m128i levels = levels_of(x[p], WEIGHT_LEVELS / reach, 128);
+        __m128i levels = rounded_bytes(x[p], WEIGHT_LEVELS / reach, 128);
         _mm_storeu_si128((__m128i *)q->weights + p, BOTH_SIGNED ? levels : _mm_xor_si128(levels, _mm_set1_epi8(-128)));
     }
 }

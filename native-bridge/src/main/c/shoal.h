@@ -47,7 +47,7 @@ EXPORT int64_t shoal_scratch_bytes(int32_t columns);
 EXPORT int32_t shoal_multiply(int32_t level, int32_t layout, int32_t type, const void *w, int32_t rows, int32_t columns, const void *x,
                               int32_t tokens, float *out, int32_t out_stride, void *scratch);
 
-/* In the order of CacheType.java. */
+/* In the order of CacheFormat.java. */
 enum { CACHE_F32, CACHE_F16, CACHE_Q8_0, CACHE_INT8 };
 
 /*

@@ -8,9 +8,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -56,7 +56,7 @@ final class Engine implements AutoCloseable {
     }
 
     /** @param provider of kernels, auto for the fastest */
-    static Engine open(Path model, String provider, int threads, int context, CacheType cache) throws IOException {
+    static Engine open(Path model, String provider, int threads, int context, CacheFormat cache) throws IOException {
         long started = System.nanoTime();
         ModelFile file = ModelFile.open(model);
         var settings = new KernelSettings(provider.equals("auto") ? null : provider, threads);
@@ -67,7 +67,7 @@ final class Engine implements AutoCloseable {
         Stage stage = Architectures.open(
                 file,
                 new LayerRange(0, config.layers() - 1),
-                new StageSettings(kernels, Math.min(context, config.contextLength()), cache));
+                StageSettings.of(kernels, Math.min(context, config.contextLength()), cache));
         return new Engine(file, kernels, stage, threads, (System.nanoTime() - started) / 1e9);
     }
 

@@ -17,7 +17,7 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.ProcessMemory;
 import shoal.bench.report.Report;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.Recipe;
 import shoal.bridge.model.ModelFile;
@@ -171,7 +171,7 @@ public final class EngineCommand extends BenchCommand {
             throw new IllegalArgumentException("--depth is " + depth + "; it must be 0 or more.");
         }
         List<LlamaBench> rivals = rivals();
-        List<CacheType> caches = cacheTypes.stream().map(CacheType::of).toList();
+        List<CacheFormat> caches = cacheTypes.stream().map(CacheFormat::of).toList();
         if (!asFor.isEmpty()) {
             return predict();
         }
@@ -249,7 +249,7 @@ public final class EngineCommand extends BenchCommand {
         return report;
     }
 
-    private Report measureSteps(List<LlamaBench> rivals, List<CacheType> caches)
+    private Report measureSteps(List<LlamaBench> rivals, List<CacheFormat> caches)
             throws IOException, InterruptedException {
         var sizes = new TreeSet<>(steps);
         if (sizes.first() < 1) {
@@ -264,7 +264,7 @@ public final class EngineCommand extends BenchCommand {
         for (Entry entry : entries(report)) {
             for (int count : threads) {
                 for (String provider : kernels) {
-                    for (CacheType type : caches) {
+                    for (CacheFormat type : caches) {
                         race.run(entry.model(), provider, type, count, behind);
                     }
                 }

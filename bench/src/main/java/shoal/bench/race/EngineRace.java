@@ -13,7 +13,7 @@ import java.util.StringJoiner;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
 import shoal.bench.report.Spread;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 
 /** Lets Shoal and its peers take turns on one model after another, and writes rows, ratios and their ranges to a report. */
 final class EngineRace {
@@ -29,7 +29,7 @@ final class EngineRace {
     /** What all races of a run share; prompt and generate count tokens. */
     record Settings(
             List<String> kernels,
-            List<CacheType> caches,
+            List<CacheFormat> caches,
             List<LlamaBench> rivals,
             int prompt,
             int generate,
@@ -85,7 +85,7 @@ final class EngineRace {
         var theirs = new LinkedHashMap<String, Runs>();
         try {
             for (String kernels : settings.kernels()) {
-                for (CacheType cache : settings.caches()) {
+                for (CacheFormat cache : settings.caches()) {
                     ShoalSide side = ShoalSide.start(
                             model.file(),
                             kernels,
@@ -179,7 +179,12 @@ final class EngineRace {
     /** How many times as fast decode is with the weights in the processor's cache, from short turns. */
     private double overMemory(ShoalSide side, RacedModel model, int threads) throws IOException {
         String decode = "decode " + Math.ceilDiv(settings.generate(), 8);
-        try (ShoalSide cached = ShoalSide.start(model.file(), CachedWeights.NAME, threads, settings.generate())) {
+        try (ShoalSide cached = ShoalSide.start(
+                model.file(),
+                CachedWeights.NAME,
+                threads,
+                settings.generate(),
+                settings.caches().getFirst())) {
             long begun = System.nanoTime();
             for (int i = 0; i < 8 * MOST_WARM_UPS && System.nanoTime() - begun < WARM_UP_NANOS; i++) {
                 cached.ask(decode);
@@ -240,6 +245,10 @@ final class EngineRace {
             deep = rival.behind(model.file(), threads, settings.prompt(), settings.generate(), depth);
         } else if (depth > 0) {
             deep = rival.run(model.file(), threads, settings.prompt(), settings.generate(), depth);
+        }
+        if (depth > 0 && Double.isNaN(deep.prefill()) && runs.of(Phase.DEEP).isEmpty()) {
+            report.note(model.name() + ": " + rival.name()
+                    + " timed no prompt at depth, which needs llama-sweep-bench beside it");
         }
         runs.add(rates, deep);
     }

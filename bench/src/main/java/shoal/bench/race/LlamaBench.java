@@ -74,12 +74,13 @@ public record LlamaBench(String name, Path program, List<String> extra) {
     Rates behind(Path model, int threads, int prompt, int generate, int depth)
             throws IOException, InterruptedException {
         Path sweep = program.resolveSibling("llama-sweep-bench");
-        if (!Files.isExecutable(sweep)) {
+        if (!Files.isExecutable(sweep) || depth < prompt) {
             return new Rates(Double.NaN, decodeBehind(model, threads, depth, generate), depth);
         }
         // The sweep goes in whole prompts. Stopping short of the depth favours the peer.
         int reached = depth / prompt * prompt;
-        String options = "-c " + (reached + prompt) + " -b " + prompt + " -ub " + prompt + " -n " + generate;
+        String options =
+                "-c " + (reached + prompt) + " -b " + prompt + " -ub " + prompt + " -n " + Math.min(prompt, generate);
         for (String line : output(UnaryOperator.identity(), sweep, model, threads, options)
                 .lines()
                 .toList()) {
@@ -138,6 +139,7 @@ public record LlamaBench(String name, Path program, List<String> extra) {
         Path errors = Files.createTempFile("shoal-peer-", ".log");
         Process process = new ProcessBuilder(around.apply(command))
                 .redirectError(errors.toFile())
+                .redirectErrorStream(!binary.equals(program)) // The sweep prints its table there.
                 .directory(
                         program.getParent() == null ? null : program.getParent().toFile())
                 .start();
@@ -146,7 +148,7 @@ public record LlamaBench(String name, Path program, List<String> extra) {
             String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (!process.waitFor(MAX_MINUTES, TimeUnit.MINUTES) || process.exitValue() != 0) {
                 throw new IOException(name + " ended with " + (process.isAlive() ? "no end" : "" + process.exitValue())
-                        + ": " + lastLine(errors));
+                        + ": " + lastLine(out + "\n" + new String(Files.readAllBytes(errors), StandardCharsets.UTF_8)));
             }
             return out;
         } finally {
@@ -183,11 +185,8 @@ public record LlamaBench(String name, Path program, List<String> extra) {
         return new Rates(prefill, decode, depth);
     }
 
-    private static String lastLine(Path log) throws IOException {
-        List<String> lines = new String(Files.readAllBytes(log), StandardCharsets.UTF_8)
-                .lines()
-                .filter(line -> !line.isBlank())
-                .toList();
+    private static String lastLine(String log) {
+        List<String> lines = log.lines().filter(line -> !line.isBlank()).toList();
         return lines.isEmpty() ? "it said nothing" : lines.getLast();
     }
 }

@@ -8,8 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.verticles.cli.Relaunch;
 
 /** An {@link EngineWorker} and how one talks to it. */
@@ -20,7 +19,7 @@ public final class ShoalSide implements AutoCloseable {
     private final double loadSeconds;
     private final String kernels;
 
-    private ShoalSide(Process process, CacheType cache) throws IOException {
+    private ShoalSide(Process process, CacheFormat cache) throws IOException {
         this.process = process;
         in = new PrintStream(process.getOutputStream(), true, StandardCharsets.UTF_8);
         out = process.inputReader(StandardCharsets.UTF_8);
@@ -30,16 +29,15 @@ public final class ShoalSide implements AutoCloseable {
         }
         int space = first.indexOf(' ');
         loadSeconds = Double.parseDouble(first.substring(0, space));
-        kernels = first.substring(space + 1)
-                + (cache == CacheType.F16 ? "" : " " + cache.name().toLowerCase(Locale.ROOT));
+        kernels = first.substring(space + 1) + (cache == CacheFormat.F16 ? "" : " " + cache.label());
     }
 
     /** Starts it, and waits until the model is open. */
     public static ShoalSide start(Path model, String kernels, int threads, int context) throws IOException {
-        return start(model, kernels, threads, context, CacheType.F16);
+        return start(model, kernels, threads, context, CacheFormat.F16);
     }
 
-    static ShoalSide start(Path model, String kernels, int threads, int context, CacheType cache) throws IOException {
+    static ShoalSide start(Path model, String kernels, int threads, int context, CacheFormat cache) throws IOException {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(Relaunch.FLAGS);

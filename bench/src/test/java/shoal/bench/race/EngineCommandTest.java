@@ -168,7 +168,7 @@ class EngineCommandTest {
         Path ik = script("ik", "echo '[{\"n_prompt\":8,\"avg_ts\":1},{\"n_gen\":4,\"avg_ts\":1}]'");
         script(
                 "llama-sweep-bench",
-                "case \"$*\" in *'-ctk q8_0') printf '| 8 | 4 | %s | 0.1 | %s | 0.2 | 3.00 |\\n' 1088 9.00 1096 2.00;; esac");
+                "case \"$*\" in *'-ctk q8_0') printf '| 8 | 4 | %s | 0.1 | %s | 0.2 | 3.00 |\\n' 1088 9.00 1096 2.00 >&2;; esac");
         Path file = folder.resolve("report.json");
         var options = new ArrayList<>(
                 List.of(("--like llama-tiny --types Q8_0 --prompt 8 --generate 4 --depth 1100 --rounds 1"

@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SumOrder;
@@ -98,7 +98,7 @@ public final class Recomputation implements AutoCloseable {
     public static Stage open(TensorSource file, StageSetup setup, Kernels kernels) {
         Architectures.requireGenerator(file.header());
         return Architectures.open(
-                file, setup.layers(), new StageSettings(kernels, setup.contextLength(), CacheType.of(setup.cache())));
+                file, setup.layers(), StageSettings.of(kernels, setup.contextLength(), CacheFormat.of(setup.cache())));
     }
 
     public int length() {

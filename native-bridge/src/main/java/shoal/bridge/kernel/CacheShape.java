@@ -2,6 +2,7 @@ package shoal.bridge.kernel;
 
 import java.util.List;
 import java.util.stream.IntStream;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.base.Bounds;
 
 /**
@@ -24,8 +25,11 @@ public record CacheShape(int layers, int kvHeads, int headSize, CacheType type, 
         Bounds.requireRange("head size", headSize, 1, 65_536);
         parts = List.copyOf(parts);
         for (CachePart part : parts) {
-            if (part.kind() == CachePart.Kind.KEYS_AND_VALUES) {
-                type.requireHeadSize(part.size());
+            if (type == CacheType.Q8_0
+                    && part.kind() == CachePart.Kind.KEYS_AND_VALUES
+                    && part.size() % CacheType.BLOCK != 0) {
+                throw new IllegalArgumentException("a KV cache of type q8_0 needs heads of whole blocks of "
+                        + CacheType.BLOCK + " values, this model's have " + part.size() + "; choose f16 or f32");
             }
         }
     }
@@ -48,7 +52,7 @@ public record CacheShape(int layers, int kvHeads, int headSize, CacheType type, 
     }
 
     public CacheShape withType(CacheType other) {
-        return new CacheShape(layers, kvHeads, headSize, other, parts);
+        return CacheFormat.of(other).applyTo(this);
     }
 
     /** The shape of some of its layers. */

@@ -1,23 +1,14 @@
 package shoal.bridge.kernel;
 
 import java.util.Locale;
-import shoal.bridge.internal.kernel.Int8Page;
-import shoal.codec.internal.Internal;
 
-/** How keys and values are kept. Attention reads them back as F32 and computes in F32, unless a type says otherwise. */
+/** How keys and values are kept. Attention reads them back as F32 and computes in F32. */
 public enum CacheType {
     F32,
     /** Rounded to the nearest half. */
     F16,
     /** Per 32 values of a head an F16 scale, max|x| / 127, and levels rounded as {@link Kernels} says of activations. */
-    Q8_0,
-    /**
-     * Levels of 8 bits, which attention multiplies as integers.
-     *
-     * @hidden
-     */
-    @Internal
-    INT8;
+    Q8_0;
 
     /** Values of a head that share a scale. */
     public static final int BLOCK = 32;
@@ -28,22 +19,7 @@ public enum CacheType {
             case F32 -> (long) Float.BYTES * headSize;
             case F16 -> (long) Short.BYTES * headSize;
             case Q8_0 -> (long) headSize / BLOCK * (Short.BYTES + BLOCK);
-            case INT8 -> Int8Page.headBytes(headSize);
         };
-    }
-
-    void requireHeadSize(int size) {
-        if ((this == Q8_0 || this == INT8) && size % BLOCK != 0) {
-            throw unfitHeads("whole blocks of " + BLOCK, size);
-        }
-        if (this == INT8 && size > Int8Page.LARGEST_HEAD) {
-            throw unfitHeads("at most " + Int8Page.LARGEST_HEAD, size);
-        }
-    }
-
-    private IllegalArgumentException unfitHeads(String needed, int size) {
-        return new IllegalArgumentException("a KV cache of type " + name().toLowerCase(Locale.ROOT) + " needs heads of "
-                + needed + " values, this model's have " + size + "; choose f16 or f32");
     }
 
     /** Says, with the remedy, that keys or values did not fit this type. */
@@ -59,6 +35,6 @@ public enum CacheType {
                 return type;
             }
         }
-        throw new IllegalArgumentException("cache type " + name + " is not known; there are f32, f16, q8_0, int8");
+        throw new IllegalArgumentException("cache type " + name + " is not known; there are f32, f16, q8_0");
     }
 }

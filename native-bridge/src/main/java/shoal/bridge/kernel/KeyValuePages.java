@@ -5,6 +5,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 import shoal.codec.internal.Internal;
@@ -15,7 +16,7 @@ import shoal.codec.internal.Internal;
  *
  * <p>{@link #sealed} has {@link #HEADER_BYTES}, then layer after layer its pages in order. Of a page the keys of all
  * heads, then their values, as {@link shoal.bridge.kernel.host.HostSequence} has them; after the last position all is
- * 0. Header, little-endian, 32 bits each: {@code SKV1}, the cache type's ordinal, layers, KV heads, head size,
+ * 0. Header, little-endian, 32 bits each: {@code SKV1}, the cache type's ordinal (3 for int8), layers, KV heads, head size,
  * positions, CRC-32C of what follows, first position.
  */
 public final class KeyValuePages {
@@ -84,7 +85,7 @@ public final class KeyValuePages {
                     "keys and values have a header of " + HEADER_BYTES + " bytes, there are " + sealed.byteSize());
         }
         require("magic number", word(sealed, 0), MAGIC);
-        require("cache type", word(sealed, 1), expected.type().ordinal());
+        require("cache type", word(sealed, 1), CacheFormat.of(expected).ordinal());
         require("layers", word(sealed, 2), expected.layers());
         require("KV heads", word(sealed, 3), expected.kvHeads());
         require("head size", word(sealed, 4), expected.headSize());
@@ -209,7 +210,7 @@ public final class KeyValuePages {
         }
         int[] header = {
             MAGIC,
-            shape.type().ordinal(),
+            CacheFormat.of(shape).ordinal(),
             shape.layers(),
             shape.kvHeads(),
             shape.headSize(),

@@ -3,6 +3,8 @@ package shoal.bridge.kernel;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.codec.internal.Internal;
 
 /**
  * All that a stage computes per batch, as data: a provider gets it once and may turn it into one launch graph.
@@ -46,8 +48,18 @@ public record StageProgram(
 
     /** The same with keys and values kept in that type. @throws IllegalArgumentException if heads do not fit it */
     public StageProgram withCacheType(CacheType type) {
+        return withCacheFormat(CacheFormat.of(type));
+    }
+
+    /**
+     * The same for any format.
+     *
+     * @hidden
+     */
+    @Internal
+    public StageProgram withCacheFormat(CacheFormat format) {
         return new StageProgram(
-                slots, input, output, body, head, cache.withType(type), layerStarts, pictures, finalStates);
+                slots, input, output, body, head, format.applyTo(cache), layerStarts, pictures, finalStates);
     }
 
     /** Whether batches bring token ids; activations otherwise. */

@@ -7,10 +7,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.stream.IntStream;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
+import shoal.codec.internal.Internal;
 
 /**
  * The data that a model's layers pass on and cache, derived from metadata alone. Everything that a later stage needs
@@ -91,6 +93,19 @@ public record ModelLayout(
                 keptBy(range).stream()
                         .map(each -> each.part().inLayer(Math.max(0, each.part().layer() - range.first())))
                         .toList());
+    }
+
+    /**
+     * The layout whose {@link #cache}, given the format's type, has that format.
+     *
+     * @hidden
+     */
+    @Internal
+    public ModelLayout in(CacheFormat format) {
+        List<Kept> parts = kept.stream()
+                .map(each -> new Kept(each.name(), format.applyTo(each.part()), each.readers()))
+                .toList();
+        return new ModelLayout(config, carried, parts, pictureWidth, hasDraftBlock);
     }
 
     /** As {@link #cache}, with the draft block counted in a last stage. */

@@ -1,8 +1,10 @@
 package shoal.bridge.model;
 
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Bounds;
+import shoal.codec.internal.Internal;
 
 /**
  * How a stage is to run.
@@ -25,5 +27,26 @@ public record StageSettings(Kernels kernels, int maxContext, CacheType cacheType
     /** As much context as the model has, keys and values in F32. */
     public static StageSettings of(Kernels kernels) {
         return new StageSettings(kernels, ModelConfig.MAX_CONTEXT, CacheType.F32);
+    }
+
+    /**
+     * With any format. This record can gain no component, so the kernels carry the choice of int8.
+     *
+     * @hidden
+     */
+    @Internal
+    public static StageSettings of(Kernels kernels, int maxContext, CacheFormat format) {
+        return new StageSettings(
+                format == CacheFormat.INT8 ? kernels.withInt8Cache() : kernels, maxContext, format.type());
+    }
+
+    /**
+     * How keys and values are kept.
+     *
+     * @hidden
+     */
+    @Internal
+    public CacheFormat cacheFormat() {
+        return cacheType == CacheType.F16 && kernels.hasInt8Cache() ? CacheFormat.INT8 : CacheFormat.of(cacheType);
     }
 }

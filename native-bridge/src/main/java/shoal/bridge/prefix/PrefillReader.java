@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.prefix.PageRuns;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
@@ -18,6 +19,7 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
+import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefillMessage;
 
 /** Prefills a prompt for another machine, and emits each layer's keys and values as soon as that layer is computed. */
@@ -71,14 +73,24 @@ public final class PrefillReader implements AutoCloseable {
     }
 
     /** Where blocks go, and in which type. */
-    private record Outlet(CacheType type, Consumer<PrefillMessage.Block> blocks) {}
+    private record Outlet(CacheFormat type, Consumer<PrefillMessage.Block> blocks) {}
 
     /**
      * @param blocks may block, or throw to end the reading; a block's bytes are valid during the call
      * @throws IllegalArgumentException if the model's heads do not fit that type
      */
     public void read(int[] tokens, CacheType type, Consumer<PrefillMessage.Block> blocks) {
-        memories.forEach(memory -> memory.shape().withType(type));
+        read(tokens, CacheFormat.of(type), blocks);
+    }
+
+    /**
+     * The same in any format.
+     *
+     * @hidden
+     */
+    @Internal
+    public void read(int[] tokens, CacheFormat type, Consumer<PrefillMessage.Block> blocks) {
+        memories.forEach(memory -> type.applyTo(memory.shape()));
         var outlet = new Outlet(type, blocks);
 
         for (int first = 0; first < tokens.length; first += PrefillMessage.CHUNK) {
@@ -174,9 +186,11 @@ public final class PrefillReader implements AutoCloseable {
                         .sum();
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment bytes = own;
-            if (outlet.type() != shape.type()) {
-                bytes = arena.allocate(own.byteSize() / what.blockBytes(shape.type()) * what.blockBytes(outlet.type()));
-                CacheConversion.convert(what, shape.type(), own, outlet.type(), bytes);
+            if (outlet.type() != CacheFormat.of(shape)) {
+                bytes = arena.allocate(own.byteSize()
+                        / what.blockBytes(shape.type())
+                        * outlet.type().blockBytes(what));
+                CacheConversion.convert(what, CacheFormat.of(shape), own, outlet.type(), bytes);
             }
             for (long at = 0; at < bytes.byteSize(); at += PrefillMessage.MAX_BLOCK_BYTES) {
                 MemorySegment some = bytes.asSlice(at, Math.min(PrefillMessage.MAX_BLOCK_BYTES, bytes.byteSize() - at));

@@ -3,6 +3,7 @@ package shoal.bridge.prefix;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.prefix.PageRuns;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
@@ -10,6 +11,7 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefillMessage;
 
 /** Fills an empty sequence from the blocks of a {@link PrefillReader}, chunk by chunk. It takes them in that order alone. */
@@ -25,7 +27,17 @@ public final class PrefillReceiver {
 
     /** Bytes that travel for so many tokens. @throws IllegalArgumentException if the model's heads do not fit that type */
     public static long bytes(CacheShape shape, CacheType type, int tokens) {
-        CacheShape sent = shape.withType(type);
+        return bytes(shape, CacheFormat.of(type), tokens);
+    }
+
+    /**
+     * The same in any format.
+     *
+     * @hidden
+     */
+    @Internal
+    public static long bytes(CacheShape shape, CacheFormat type, int tokens) {
+        CacheShape sent = type.applyTo(shape);
         return Math.ceilDiv(tokens, CacheShape.PAGE_POSITIONS) * sent.pageBytes() + sent.snapshotBytes();
     }
 
@@ -35,6 +47,16 @@ public final class PrefillReceiver {
      * @throws MalformedException if a block is not the one that is due
      */
     public static void receive(SequenceMemory memory, int tokens, CacheType type, Blocks blocks) throws IOException {
+        receive(memory, tokens, CacheFormat.of(type), blocks);
+    }
+
+    /**
+     * The same in any format.
+     *
+     * @hidden
+     */
+    @Internal
+    public static void receive(SequenceMemory memory, int tokens, CacheFormat type, Blocks blocks) throws IOException {
         CacheShape shape = memory.shape();
         try (Arena arena = Arena.ofConfined()) {
             var runs = new PageRuns(shape, PrefillMessage.CHUNK, arena);
@@ -57,12 +79,12 @@ public final class PrefillReceiver {
     }
 
     private static void fill(
-            MemorySegment target, CacheShape shape, int part, int first, int end, CacheType type, Blocks blocks)
+            MemorySegment target, CacheShape shape, int part, int first, int end, CacheFormat type, Blocks blocks)
             throws IOException {
         CachePart what = shape.part(part);
-        long size = target.byteSize() / what.blockBytes(shape.type()) * what.blockBytes(type);
+        long size = target.byteSize() / what.blockBytes(shape.type()) * type.blockBytes(what);
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment sent = type == shape.type() ? target : arena.allocate(size);
+            MemorySegment sent = type == CacheFormat.of(shape) ? target : arena.allocate(size);
             for (long at = 0; at < size; ) {
                 PrefillMessage.Block block = blocks.next(end);
                 if (block.part() != part
@@ -77,8 +99,8 @@ public final class PrefillReceiver {
                 sent.asSlice(at).copyFrom(MemorySegment.ofBuffer(block.bytes()));
                 at += block.bytes().remaining();
             }
-            if (type != shape.type()) {
-                CacheConversion.convert(what, type, sent, shape.type(), target);
+            if (type != CacheFormat.of(shape)) {
+                CacheConversion.convert(what, type, sent, CacheFormat.of(shape), target);
             }
         }
     }

@@ -6,10 +6,10 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.prefix.KvStore;
 import shoal.bridge.internal.prefix.PageRuns;
 import shoal.bridge.kernel.CachePart;
@@ -35,7 +35,7 @@ public final class PrefixStates {
     private PrefixStates() {}
 
     public static String cacheName(CacheType type) {
-        return type.name().toLowerCase(Locale.ROOT);
+        return CacheFormat.of(type).label();
     }
 
     /**

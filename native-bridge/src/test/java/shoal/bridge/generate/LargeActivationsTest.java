@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -102,9 +102,9 @@ class LargeActivationsTest {
         try (var model = withOutliers();
                 Kernels oracle = kernels("scalar");
                 Kernels kernels = kernels(name)) {
-            float[] expected = firstLayer(model, oracle, CacheType.F32);
-            for (CacheType cache : CacheType.values()) {
-                double allowed = cache == CacheType.Q8_0 || cache == CacheType.INT8 ? 0.03 : 0.003;
+            float[] expected = firstLayer(model, oracle, CacheFormat.F32);
+            for (CacheFormat cache : CacheFormat.values()) {
+                double allowed = cache == CacheFormat.Q8_0 || cache == CacheFormat.INT8 ? 0.03 : 0.003;
                 assertEquals(0, error(expected, firstLayer(model, kernels, cache)), allowed, cache.name());
             }
         }
@@ -112,10 +112,10 @@ class LargeActivationsTest {
 
     @ParameterizedTest
     @EnumSource
-    void aStandbyCopyContinuesWithTheSameBits(CacheType cache) throws Exception {
+    void aStandbyCopyContinuesWithTheSameBits(CacheFormat cache) throws Exception {
         try (var model = withOutliers();
                 Kernels cpu = kernels("cpu");
-                Stage stage = Architectures.open(model, new LayerRange(0, 2), new StageSettings(cpu, CONTEXT, cache));
+                Stage stage = Architectures.open(model, new LayerRange(0, 2), StageSettings.of(cpu, CONTEXT, cache));
                 SequenceMemory original = stage.openSequence();
                 SequenceMemory standby = stage.openSequence();
                 Arena arena = Arena.ofShared()) {
@@ -140,7 +140,7 @@ class LargeActivationsTest {
                     model.header().tensors().stream()
                             .filter(tensor -> tensor.name().equals(norm))
                             .forEach(tensor -> multiply(model.tensor(tensor), 0x1p26f));
-                    for (CacheType cache : List.of(CacheType.F16, CacheType.Q8_0)) {
+                    for (CacheFormat cache : List.of(CacheFormat.F16, CacheFormat.Q8_0)) {
                         assertNames(
                                 "compute.cache=f32",
                                 assertThrows(
@@ -150,7 +150,9 @@ class LargeActivationsTest {
                     }
                     assertEquals(
                             0,
-                            error(firstLayer(model, oracle, CacheType.F32), firstLayer(model, kernels, CacheType.F32)),
+                            error(
+                                    firstLayer(model, oracle, CacheFormat.F32),
+                                    firstLayer(model, kernels, CacheFormat.F32)),
                             0.03,
                             norm);
                 }
@@ -197,8 +199,8 @@ class LargeActivationsTest {
     }
 
     /** Returns the first layer's output without the outlier channel, which would hide every error. */
-    private static float[] firstLayer(RandomSource model, Kernels kernels, CacheType cache) {
-        try (Stage stage = Architectures.open(model, new LayerRange(0, 0), new StageSettings(kernels, CONTEXT, cache));
+    private static float[] firstLayer(RandomSource model, Kernels kernels, CacheFormat cache) {
+        try (Stage stage = Architectures.open(model, new LayerRange(0, 0), StageSettings.of(kernels, CONTEXT, cache));
                 SequenceMemory sequence = stage.openSequence()) {
             float[] rows = append(stage, sequence);
             for (int i = OUTLIER; i < rows.length; i += WIDTH) {

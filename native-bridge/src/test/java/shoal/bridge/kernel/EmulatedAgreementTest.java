@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.ffm.InstructionSet;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.HostWeights;
@@ -147,7 +148,7 @@ class EmulatedAgreementTest {
             cases.elements(activations(size, 1, random), activations(size, 1, random));
         }
         try (var kernels = new HostKernels("scalar", cases, 1)) {
-            for (CacheType type : CacheType.values()) {
+            for (CacheFormat type : CacheFormat.values()) {
                 for (int headSize : new int[] {32, 96}) {
                     for (Op.Scores scores : KernelAgreementTest.SCORES) {
                         KernelAgreementTest.attention(kernels, headSize, type, scores, 37);
@@ -155,7 +156,7 @@ class EmulatedAgreementTest {
                 }
             }
             // Whole runs, two segments, and a window that begins in the middle of both.
-            KernelAgreementTest.attention(kernels, 1, 1, 64, CacheType.INT8, new Op.Scores(0.05f, 150, 0, null), 530);
+            KernelAgreementTest.attention(kernels, 1, 1, 64, CacheFormat.INT8, new Op.Scores(0.05f, 150, 0, null), 530);
         }
         return cases;
     }

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.ffm.InstructionSet;
 import shoal.bridge.kernel.ffm.NativeOperations;
 import shoal.bridge.kernel.ffm.NativeProvider;
@@ -173,7 +174,7 @@ class NativeAgreementTest {
                 Kernels kernels = new HostKernels("native", operations(level), 2);
                 Kernels inParts = new HostKernels("native", operations(level, 1), 1)) {
             for (int headSize : new int[] {8, 16, 48, 64, 96, 128}) {
-                for (CacheType type : CacheType.values()) {
+                for (CacheFormat type : CacheFormat.values()) {
                     if (!KernelAgreementTest.takes(type, headSize)) {
                         continue;
                     }
@@ -206,12 +207,12 @@ class NativeAgreementTest {
                 for (int window : new int[] {0, 3, 70}) {
                     var scores = new Op.Scores(0.05f, window, 0, null);
                     var expected =
-                            KernelAgreementTest.attention(oracle, heads[0], heads[1], 64, CacheType.F16, scores, 139);
+                            KernelAgreementTest.attention(oracle, heads[0], heads[1], 64, CacheFormat.F16, scores, 139);
                     for (Kernels kernels : List.of(two, three)) {
                         assertEquals(
                                 expected,
                                 KernelAgreementTest.attention(
-                                        kernels, heads[0], heads[1], 64, CacheType.F16, scores, 139),
+                                        kernels, heads[0], heads[1], 64, CacheFormat.F16, scores, 139),
                                 Arrays.toString(heads) + " heads, window " + window);
                     }
                 }

@@ -199,7 +199,7 @@ final class NativeCases implements HostOperations {
         float[] sinks = block.rule().sinks();
         add(
                 1,
-                shape.type().ordinal(),
+                sequence.format().ordinal(),
                 (int) sequence.keysOffset(block.layer(), block.kvHead()),
                 (int) sequence.valuesOffset(block.layer(), block.kvHead()),
                 shape.headSize(),
@@ -226,8 +226,8 @@ final class NativeCases implements HostOperations {
         for (int i = 0; i < block.count(); i++) {
             System.arraycopy(block.out(), block.offset(i), answer, block.offset(i) - block.start(), shape.headSize());
         }
-        names.add("attention over " + shape.type() + ", heads of " + shape.headSize() + ", " + block.rows() + " rows, "
-                + block.rule());
+        names.add("attention over " + sequence.format() + ", heads of " + shape.headSize() + ", " + block.rows()
+                + " rows, " + block.rule());
         answers.add(answer);
     }
 

@@ -6,7 +6,6 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.Kernels;
@@ -81,9 +80,6 @@ public final class DeviceKernels implements Kernels {
 
     @Override
     public String lacks(StageProgram program) {
-        if (program.cache().type() == CacheType.INT8) {
-            return "a KV cache of type int8";
-        }
         if (program.body().stream().anyMatch(op -> op instanceof ProductOp.Mixture each && each.isScaled())) {
             return "the scales of single experts";
         }
@@ -120,9 +116,6 @@ public final class DeviceKernels implements Kernels {
     public CompiledStage compile(StageProgram program) {
         if (program.needsWholeTexts()) {
             throw new IllegalArgumentException("encoder models run on the CPU only; choose CPU kernels");
-        }
-        if (program.cache().type() == CacheType.INT8) {
-            throw new IllegalArgumentException(name() + " lacks " + lacks(program) + "; use --device cpu");
         }
         synchronized (device) {
             return new DeviceStage(program, device, matrices, products, withGraphs);

@@ -11,9 +11,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.util.ArrayList;
 import java.util.List;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.ActivationScale;
-import shoal.bridge.kernel.CacheShape;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.HostSequence;
@@ -169,7 +168,7 @@ final class KernelSymbols {
         }
     }
 
-    long attendBytes(CacheType cache, int size, int queries, int positions) {
+    long attendBytes(CacheFormat cache, int size, int queries, int positions) {
         try {
             return (long) attendBytes.invokeExact(cache.ordinal(), size, queries, positions);
         } catch (Throwable failure) {
@@ -188,12 +187,11 @@ final class KernelSymbols {
             MemorySegment scratch,
             NativeAttention.Part part) {
         HostSequence sequence = block.sequence();
-        CacheShape shape = sequence.shape();
         int rc;
         try {
             rc = (int) attend.invokeExact(
                     level.ordinal(),
-                    shape.type().ordinal(),
+                    sequence.format().ordinal(),
                     pages,
                     sequence.keysOffset(block.layer(), block.kvHead()),
                     sequence.valuesOffset(block.layer(), block.kvHead()),
@@ -217,7 +215,8 @@ final class KernelSymbols {
             throw unexpected(failure);
         }
         if (rc != 0) {
-            throw new IllegalStateException("the native library has no attention over a cache of type " + shape.type());
+            throw new IllegalStateException(
+                    "the native library has no attention over a cache of type " + sequence.format());
         }
     }
 

@@ -3,8 +3,8 @@ package shoal.bridge.kernel.ffm;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import java.util.List;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.kernel.host.Int8Attention;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.ComputePool;
@@ -59,7 +59,7 @@ final class NativeAttention {
             starts[i + 1] = starts[i] + Math.ceilDiv(bytes(blocks.get(i), pages(blocks.get(i))), 64) * 64;
         }
         MemorySegment shared = scores.get().room(starts[blocks.size()]);
-        List<Phase> phases = type(blocks.getFirst()) == CacheType.INT8
+        List<Phase> phases = type(blocks.getFirst()) == CacheFormat.INT8
                 ? List.of(Phase.SEGMENTS, Phase.MERGE)
                 : List.of(Phase.SCORES, Phase.SHARES, Phase.VALUES);
         for (Phase phase : phases) {
@@ -99,8 +99,8 @@ final class NativeAttention {
         };
     }
 
-    private static CacheType type(AttentionBlock block) {
-        return block.sequence().shape().type();
+    private static CacheFormat type(AttentionBlock block) {
+        return block.sequence().format();
     }
 
     private static int size(AttentionBlock block) {

@@ -43,7 +43,6 @@ record BlockLayout(MemorySegment common, MemorySegment ggml, boolean inwards) {
                         case F32 -> Float.BYTES;
                         case F16 -> Short.BYTES;
                         case Q8_0 -> at % type.headBytes(CacheType.BLOCK) == 0 ? Short.BYTES : 1;
-                        case INT8 -> throw new IllegalArgumentException("ggml has no int8 cache");
                     };
                     move((head * headBytes + at) * PAGE + position * bytes, row + at, bytes);
                     at += bytes;

@@ -5,7 +5,6 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
@@ -167,9 +166,6 @@ public final class GgmlKernels implements Kernels {
 
     @Override
     public String lacks(StageProgram program) {
-        if (program.cache().type() == CacheType.INT8) {
-            return "a KV cache of type int8";
-        }
         return program.body().stream()
                 .map(op -> Lowering.lack(op, processor.ggml()))
                 .filter(lack -> !lack.isEmpty())

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DryRun;
@@ -24,6 +25,7 @@ import shoal.codec.group.Deal;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.Serves;
+import shoal.codec.internal.Internal;
 
 /**
  * Runs a stage's batches together with the helpers on a mesh. The stage keeps all rows and the whole cache, so it stands by for every helper,
@@ -160,6 +162,16 @@ public final class GroupLeader implements AutoCloseable {
     /** As {@link GroupSchedule#fingerprint}. */
     public Hash256 schedule() {
         return schedule;
+    }
+
+    /**
+     * The format of the helpers' caches too.
+     *
+     * @hidden
+     */
+    @Internal
+    public CacheFormat cacheFormat() {
+        return CacheFormat.of(stage.cache().shape());
     }
 
     public CacheType cacheType() {

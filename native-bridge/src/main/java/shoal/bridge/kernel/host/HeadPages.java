@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.StageBatch;
@@ -35,7 +36,8 @@ final class HeadPages {
                 parts.add(CachePart.keysAndValues(part.layer(), heads.count(), part.size(), 0));
             }
         }
-        shape = new CacheShape(whole.layers(), whole.kvHeads(), whole.headSize(), whole.type(), parts);
+        shape = CacheFormat.of(whole)
+                .applyTo(new CacheShape(whole.layers(), whole.kvHeads(), whole.headSize(), whole.type(), parts));
     }
 
     CacheShape shape() {
@@ -53,7 +55,7 @@ final class HeadPages {
             for (Cut cut : cuts) {
                 MemorySegment page = whole.page(position);
                 long bytes = PAGE
-                        * shape.type().headBytes(whole.headSize(cut.part()))
+                        * whole.format().headBytes(whole.headSize(cut.part()))
                         * cut.heads().count();
                 out.put(page, whole.keysOffset(cut.part(), cut.heads().first()), bytes);
                 out.put(page, whole.valuesOffset(cut.part(), cut.heads().first()), bytes);

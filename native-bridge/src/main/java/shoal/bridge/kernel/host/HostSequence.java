@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.stream.IntStream;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
@@ -44,6 +45,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     private static final int VALUE_BLOCK_BYTES = Short.BYTES + BLOCK;
 
     private final CacheShape shape;
+    private final CacheFormat format;
     private final HostCache cache;
 
     /** Where each part begins in its blocks. */
@@ -53,6 +55,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         super(cache.shape(), capacity, cache::pool, new Object());
         this.cache = cache;
         shape = cache.shape();
+        format = CacheFormat.of(shape);
         offsets = cache.offsets();
     }
 
@@ -108,13 +111,23 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         return addresses(shape.part(part).pool(), page -> page.memory().address());
     }
 
+    /**
+     * How the pages hold keys and values.
+     *
+     * @hidden
+     */
+    @Internal
+    public CacheFormat format() {
+        return format;
+    }
+
     public int headSize(int part) {
         return shape.part(part).size();
     }
 
     /** Byte of a page at which the keys of one head start. */
     public long keysOffset(int layer, int kvHead) {
-        return offsets[layer] + (long) kvHead * PAGE_POSITIONS * shape.type().headBytes(headSize(layer));
+        return offsets[layer] + (long) kvHead * PAGE_POSITIONS * format.headBytes(headSize(layer));
     }
 
     /** As {@link #keysOffset}, for the values. */
@@ -129,7 +142,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     }
 
     void storeRow(int part, int position, float[] values, int from) {
-        CacheType type = shape.type() == CacheType.F32 ? CacheType.F32 : CacheType.F16;
+        CacheFormat type = format == CacheFormat.F32 ? format : CacheFormat.F16;
         storeValue(page(part, position), rowOffset(part, position), 0, values, from, headSize(part), type);
     }
 
@@ -139,7 +152,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         long keys = keysOffset(layer, kvHead);
         int slot = position % PAGE_POSITIONS;
         int at = column * PAGE_POSITIONS + slot;
-        return switch (shape.type()) {
+        return switch (format) {
             case F32 -> page.get(FLOAT, keys + (long) Float.BYTES * at);
             case F16 -> Float.float16ToFloat(page.get(HALF, keys + (long) Short.BYTES * at));
             case Q8_0 -> {
@@ -154,9 +167,8 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     /** One number of a position's value, as attention sees it. */
     public float value(int layer, int kvHead, int position, int column) {
         MemorySegment page = page(layer, position);
-        long start = valuesOffset(layer, kvHead)
-                + position % PAGE_POSITIONS * shape.type().headBytes(headSize(layer));
-        return switch (shape.type()) {
+        long start = valuesOffset(layer, kvHead) + position % PAGE_POSITIONS * format.headBytes(headSize(layer));
+        return switch (format) {
             case F32 -> page.get(FLOAT, start + (long) Float.BYTES * column);
             case F16 -> Float.float16ToFloat(page.get(HALF, start + (long) Short.BYTES * column));
             case Q8_0 -> {
@@ -195,12 +207,12 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                     values,
                     offset + head * size,
                     size,
-                    shape.type());
+                    format);
         }
     }
 
     private void storeKey(MemorySegment page, long to, int slot, float[] keys, int from, int size) {
-        switch (shape.type()) {
+        switch (format) {
             case F32 -> {
                 for (int c = 0; c < size; c++) {
                     page.set(FLOAT, to + (long) Float.BYTES * (c * PAGE_POSITIONS + slot), keys[from + c]);
@@ -228,7 +240,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     }
 
     private void storeValue(
-            MemorySegment page, long head, int slot, float[] values, int from, int size, CacheType type) {
+            MemorySegment page, long head, int slot, float[] values, int from, int size, CacheFormat type) {
         long to = head + slot * type.headBytes(size);
         switch (type) {
             case F32 -> MemorySegment.copy(values, from, page, FLOAT, to, size);

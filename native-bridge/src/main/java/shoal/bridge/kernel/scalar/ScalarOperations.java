@@ -5,9 +5,9 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.kernel.host.Int8Attention;
 import shoal.bridge.internal.kernel.host.LevelProducts;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
@@ -115,7 +115,7 @@ public final class ScalarOperations implements HostOperations {
     @Override
     public void attend(AttentionBlock block) {
         HostSequence sequence = block.sequence();
-        if (sequence.shape().type() == CacheType.INT8) {
+        if (sequence.format() == CacheFormat.INT8) {
             INT8.get().attend(block);
             return;
         }

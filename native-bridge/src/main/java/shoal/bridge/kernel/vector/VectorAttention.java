@@ -304,7 +304,6 @@ final class VectorAttention {
                     keyBlock(from, at + (long) c * PAGE + (long) c / BLOCK * PAGE * Short.BYTES, page, c * PAGE);
                 }
             }
-            case INT8 -> throw new IllegalArgumentException("an int8 cache is not read as floats");
         }
     }
 
@@ -316,7 +315,6 @@ final class VectorAttention {
             case F32 -> MemorySegment.copy(from, ValueLayout.JAVA_FLOAT, at, page, 0, PAGE * size);
             case F16 -> halves(from, at, page, PAGE * size);
             case Q8_0 -> valueBlocks(from, at, page, PAGE * size);
-            case INT8 -> throw new IllegalArgumentException("an int8 cache is not read as floats");
         }
     }
 

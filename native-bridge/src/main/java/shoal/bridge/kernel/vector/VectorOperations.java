@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import jdk.incubator.vector.FloatVector;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.kernel.host.Int8Attention;
 import shoal.bridge.kernel.ActivationScale;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -160,7 +160,7 @@ public final class VectorOperations implements HostOperations {
 
     @Override
     public void attend(AttentionBlock block) {
-        if (block.sequence().shape().type() == CacheType.INT8) {
+        if (block.sequence().format() == CacheFormat.INT8) {
             int8.get().attend(block);
         } else {
             attention.get().attend(block);

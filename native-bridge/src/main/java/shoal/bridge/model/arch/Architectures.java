@@ -3,6 +3,7 @@ package shoal.bridge.model.arch;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageProgram;
@@ -20,6 +21,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.internal.Internal;
 
 /** Finds the architecture of a file, and opens its layers as a {@link Stage}. */
 public final class Architectures {
@@ -81,12 +83,23 @@ public final class Architectures {
 
     /** What a stage of these layers will take. */
     public static StageMemory memory(Gguf header, LayerRange range, CacheType cacheType) {
-        return StageMemory.of(header, layout(header), range, cacheType(header, cacheType));
+        return memory(header, range, CacheFormat.of(cacheType));
+    }
+
+    /**
+     * The same for any format.
+     *
+     * @hidden
+     */
+    @Internal
+    public static StageMemory memory(Gguf header, LayerRange range, CacheFormat wanted) {
+        CacheFormat format = cacheFormat(header, wanted);
+        return StageMemory.of(header, layout(header).in(format), range, format.type());
     }
 
     /** An encoder keeps keys and values for one batch only, so rounding them would cost accuracy and save little. */
-    private static CacheType cacheType(Gguf header, CacheType wanted) {
-        return of(header).isEncoder() ? CacheType.F32 : wanted;
+    private static CacheFormat cacheFormat(Gguf header, CacheFormat wanted) {
+        return of(header).isEncoder() ? CacheFormat.F32 : wanted;
     }
 
     /** The program that {@link #open} would compile. */
@@ -100,7 +113,7 @@ public final class Architectures {
                         range,
                         new Weights(source, settings.kernels()),
                         Math.min(settings.maxContext(), config.contextLength()))
-                .withCacheType(cacheType(header, settings.cacheType()));
+                .withCacheFormat(cacheFormat(header, settings.cacheFormat()));
     }
 
     private static void requireLayers(ModelConfig config, LayerRange range) {
@@ -120,17 +133,18 @@ public final class Architectures {
         Architecture architecture = of(header);
         ModelConfig config = architecture.config(header);
         requireLayers(config, range);
-        CacheType cacheType = cacheType(header, settings.cacheType());
+        CacheFormat format = cacheFormat(header, settings.cacheFormat());
         ModelLayout layout = layout(header);
         int contextLength = Math.min(settings.maxContext(), config.contextLength());
         Weights weights = new Weights(source, settings.kernels());
         StageProgram program = architecture.program(config, range, weights, contextLength);
         weights.requireAllTaken(range, StageExtras.blocks(header));
-        StageMemory memory = StageMemory.of(header, layout, range, cacheType).less(source.pagedOutBytes(range));
+        StageMemory memory =
+                StageMemory.of(header, layout.in(format), range, format.type()).less(source.pagedOutBytes(range));
         Stage.Extras extras = new StageExtras(
-                        source, layout, new StageSettings(settings.kernels(), contextLength, cacheType))
+                        source, layout, StageSettings.of(settings.kernels(), contextLength, format))
                 .of(range, weights);
-        CompiledStage compiled = settings.kernels().compile(program.withCacheType(cacheType));
+        CompiledStage compiled = settings.kernels().compile(program.withCacheFormat(format));
         return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras);
     }
 }

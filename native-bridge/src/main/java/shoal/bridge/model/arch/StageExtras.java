@@ -59,7 +59,7 @@ record StageExtras(TensorSource source, ModelLayout layout, StageSettings settin
             StageProgram program = Architectures.of(source.header())
                     .program(layout.config(), layout.draftRange(), weights, settings.maxContext());
             weights.requireAllTaken(layout.draftRange(), blocks(source.header()));
-            return program.withCacheType(settings.cacheType());
+            return program.withCacheFormat(settings.cacheFormat());
         } catch (MalformedException unusable) {
             notes.add(withoutDraft(unusable.getMessage()));
             return null;

@@ -263,7 +263,7 @@ public class DeviceAttentionTest extends DeviceTesting {
     void stepsFromAGraphAreThoseWithout() {
         int width = 6 * 32;
         int steps = steps();
-        for (CacheType type : List.of(CacheType.F32, CacheType.F16, CacheType.Q8_0)) {
+        for (CacheType type : CacheType.values()) {
             Program program = attention(32, SCORES.get(2), type);
             float[] input = floats(steps * width, new Random(SEED));
             try (Arena arena = Arena.ofShared();

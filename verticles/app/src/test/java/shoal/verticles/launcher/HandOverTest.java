@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
@@ -41,7 +41,7 @@ class HandOverTest {
     @Test
     void anInt8CacheGivesTheTokensOfOneProcessThroughALoss() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
-            swarm.cache = CacheType.INT8;
+            swarm.cache = CacheFormat.INT8;
             swarm.start(Role.NODE, "first", "compute.cache=int8");
             swarm.start(Role.COORDINATOR, "coordinator", "compute.cache=int8");
             swarm.awaitReady("first");

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -190,7 +190,7 @@ class KeptPrefixSwarmTest {
         try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
-                var generator = LocalGenerator.open(file, new StageSettings(kernels, 2 * KEPT, CacheType.F16))) {
+                var generator = LocalGenerator.open(file, StageSettings.of(kernels, 2 * KEPT, CacheFormat.F16))) {
             var request = GenerationRequest.of(
                     PROMPT.stream().mapToInt(Integer::intValue).toArray(), 4, Sampling.GREEDY);
             var expected = new ArrayList<LocalGenerator.Token>();
@@ -203,7 +203,7 @@ class KeptPrefixSwarmTest {
                                 () -> client.connect(rendezvous),
                                 generator.onlyStage(),
                                 () -> kind,
-                                CacheType.F16,
+                                CacheFormat.F16,
                                 outcomes::add)
                         .assuming(Duration.ofSeconds(1)));
                 var heard = new ArrayList<LocalGenerator.Token>();

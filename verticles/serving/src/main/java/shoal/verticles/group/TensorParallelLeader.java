@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -146,7 +145,7 @@ final class TensorParallelLeader implements Membership {
                     group.deal(),
                     rank,
                     open.contextLength(),
-                    lead.cacheType().name().toLowerCase(Locale.ROOT),
+                    lead.cacheFormat().label(),
                     lead.schedule(),
                     key);
             asked.add(ask(rank, invite, GroupMessage.Listening.class, INVITATION)

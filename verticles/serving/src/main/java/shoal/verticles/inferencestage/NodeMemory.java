@@ -7,7 +7,7 @@ import java.util.Objects;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
@@ -35,7 +35,7 @@ public final class NodeMemory {
     /** A stage keeps room for a sequence of this length, as far as the memory allows. */
     private final int wantedContext;
 
-    private final CacheType cacheType;
+    private final CacheFormat cacheType;
     private final long memoryBytes;
 
     /** The part of that memory that is on GPUs, where no paged expert can lie. */
@@ -51,7 +51,7 @@ public final class NodeMemory {
     NodeMemory(Profile.Compute compute, long dedicatedBytes) {
         maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
         wantedContext = MemoryAccount.wantedContext(maxContext, compute.contextLength());
-        cacheType = CacheType.of(compute.cache());
+        cacheType = CacheFormat.of(compute.cache());
         gpuBytes = compute.memoryBytes() == 0 ? dedicatedBytes : 0;
         memoryBytes = memoryBytes(compute) + gpuBytes;
         fillBytes = compute.memoryBytes() == 0 ? Profile.Compute.machineMemoryBytes() / 2 + gpuBytes : memoryBytes;
@@ -89,7 +89,7 @@ public final class NodeMemory {
 
     /** With the context and the type of cache that this account reckons with. */
     StageSettings settings(Kernels kernels) {
-        return new StageSettings(kernels, maxContext, cacheType);
+        return StageSettings.of(kernels, maxContext, cacheType);
     }
 
     long draftBytes() {

@@ -18,6 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -174,6 +175,11 @@ public final class StageHost implements AutoCloseable {
                 compute,
                 new NodeExperts.Machine(
                         paging, orderOf(paging), machineMemoryBytes(), () -> memory.freeMainBytes(open)));
+        if (CacheFormat.of(compute.cache()).needsProcessor() && !kernels.readsWeightsInPlace()) {
+            kernels.close();
+            throw new ProfileException("compute.cache=" + compute.cache() + " needs the CPU, and " + kernelsName
+                    + " is a device. Leave one of the two out.");
+        }
         if (asksForPaging(compute) && !experts.pages()) {
             kernels.close();
             throw new ProfileException("compute.expertBytes and compute.holdExperts page experts on the CPU, and "
@@ -183,7 +189,9 @@ public final class StageHost implements AutoCloseable {
 
     private static @Nullable String provider(Profile.Compute compute) {
         String named = KernelSettings.providerFor(compute.kernels(), compute.device());
-        return asksForPaging(compute) && named == null ? KernelSettings.CPU : named;
+        boolean needsProcessor =
+                asksForPaging(compute) || CacheFormat.of(compute.cache()).needsProcessor();
+        return needsProcessor && named == null ? KernelSettings.CPU : named;
     }
 
     private static boolean asksForPaging(Profile.Compute compute) {

@@ -14,9 +14,9 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.prefix.PageBuffer;
 import shoal.bridge.kernel.CacheShape;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.StageSessions;
@@ -41,7 +41,7 @@ final class PageTransfers {
 
     private final Peers peers;
     private final WorkerExecutor workers;
-    private final CacheType cacheType;
+    private final CacheFormat cacheType;
     private final Map<Long, Offered> offers = new HashMap<>();
 
     /** @param copy null if this node takes the pages itself, straight from the stage */
@@ -61,7 +61,7 @@ final class PageTransfers {
         int fill(PageMessage.Source source, KeyValuePages pages);
     }
 
-    PageTransfers(Peers peers, WorkerExecutor workers, CacheType cacheType) {
+    PageTransfers(Peers peers, WorkerExecutor workers, CacheFormat cacheType) {
         this.peers = peers;
         this.workers = workers;
         this.cacheType = cacheType;
@@ -69,7 +69,7 @@ final class PageTransfers {
 
     private PageBuffer buffer(StageSessions sessions, PageMessage.Span span, Arena arena) {
         Stage stage = sessions.shared().stage();
-        CacheShape shape = stage.layout().cache(stage.range(), cacheType);
+        CacheShape shape = stage.layout().in(cacheType).cache(stage.range(), cacheType.type());
         Bounds.requireRange("bytes of pages", (span.to() - span.from()) * shape.bytesPerPosition(), 0, MOST_BYTES);
         return new PageBuffer(shape, stage.range(), span, arena);
     }

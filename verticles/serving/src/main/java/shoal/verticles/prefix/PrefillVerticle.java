@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.prefix.PrefillReader;
 import shoal.bridge.prefix.WholeModel;
 import shoal.codec.base.Bounds;
@@ -216,7 +216,7 @@ public final class PrefillVerticle extends VerticleBase {
             int vocabulary = model.stages().getFirst().stage().config().vocabulary();
             Arrays.stream(tokens).forEach(token -> Bounds.requireRange("a token id", token, 0, vocabulary - 1));
             try (var reader = new PrefillReader(model.stages())) {
-                reader.read(tokens, CacheType.of(read.cache()), this::send);
+                reader.read(tokens, CacheFormat.of(read.cache()), this::send);
             }
             return tokens.length;
         }

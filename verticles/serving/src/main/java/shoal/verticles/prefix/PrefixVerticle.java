@@ -10,7 +10,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.bridge.prefix.SharedStage;
@@ -77,8 +77,8 @@ public final class PrefixVerticle extends VerticleBase {
     public Future<?> start() {
         readers = vertx.createSharedWorkerExecutor("prefix-read", 4, 1, TimeUnit.HOURS);
         writer = vertx.createSharedWorkerExecutor("prefix-write", 1, 1, TimeUnit.HOURS);
-        transfers =
-                new PageTransfers(peers, readers, CacheType.of(profile.compute().cache()));
+        transfers = new PageTransfers(
+                peers, readers, CacheFormat.of(profile.compute().cache()));
         loans = new Loans(context, peers, bus, store, shelf, readers);
         mirrors = new BackupMirrors(vertx, shelf, profile.compute().cache());
         peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));

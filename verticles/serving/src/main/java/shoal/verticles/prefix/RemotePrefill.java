@@ -13,8 +13,8 @@ import java.util.function.DoubleFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.PromptSource;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.PrefillReader;
@@ -42,7 +42,7 @@ public final class RemotePrefill implements PromptSource {
     private final Supplier<Future<PeerConnection>> peer;
     private final Stage stage;
     private final Supplier<StateKind> kind;
-    private final CacheType sent;
+    private final CacheFormat sent;
     private final Consumer<Outcome> told;
     private long localNanosPerToken;
 
@@ -65,7 +65,7 @@ public final class RemotePrefill implements PromptSource {
             Supplier<Future<PeerConnection>> peer,
             Stage stage,
             Supplier<StateKind> kind,
-            CacheType sent,
+            CacheFormat sent,
             Consumer<Outcome> told) {
         this.peer = peer;
         this.stage = stage;
@@ -141,10 +141,10 @@ public final class RemotePrefill implements PromptSource {
                                 choice.remoteNanos() / 1e9)));
                 return;
             }
-            exact = offer.kind().equals(kind.get()) && sent == own.shape().type();
+            exact = offer.kind().equals(kind.get()) && sent == CacheFormat.of(own.shape());
             long begun = System.nanoTime();
             line.send(new PrefillMessage.Read(
-                    PrefixStates.cacheName(sent), Arrays.stream(tokens).boxed().toList()));
+                    sent.label(), Arrays.stream(tokens).boxed().toList()));
             PrefillReceiver.receive(
                     theirs,
                     tokens.length,

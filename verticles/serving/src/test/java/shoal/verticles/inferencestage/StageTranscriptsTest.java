@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.generate.Recomputation;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -56,7 +56,7 @@ class StageTranscriptsTest {
         try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
                 ModelFile file = ModelFile.open(name.equals("stories") ? STORIES : TinyModels.file(name))) {
-            var settings = new StageSettings(kernels, 512, CacheType.F16);
+            var settings = StageSettings.of(kernels, 512, CacheFormat.F16);
             int last = Architectures.config(file.header()).layers() - 1;
             List<Stage> layers = Stream.of(
                             new LayerRange(0, 0), new LayerRange(1, last - 1), new LayerRange(last, last))
@@ -191,6 +191,6 @@ class StageTranscriptsTest {
                         Hash256.ZERO,
                         Hash256.ZERO,
                         SumOrder.NAME,
-                        CacheType.F16);
+                        CacheFormat.F16);
     }
 }

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -73,12 +73,12 @@ class RemotePrefillTest {
         RandomModel.write(Recipe.of("llama-tiny"), FileType.Q8_0, false, 1, directory.resolve("model.gguf"), _ -> {});
         file = ModelFile.open(directory.resolve("model.gguf"));
         kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1)).kernels();
-        generator = LocalGenerator.open(file, new StageSettings(kernels, 1024, CacheType.F16));
+        generator = LocalGenerator.open(file, StageSettings.of(kernels, 1024, CacheFormat.F16));
         generator.generate(GenerationRequest.of(PROMPT, 3, Sampling.GREEDY), ALONE::add);
         try (var reading = new PrefillReader(List.of(SharedStage.alone(generator.onlyStage())))) {
             reading.read(
                     Arrays.copyOf(PROMPT, PROMPT.length - 1),
-                    CacheType.F16,
+                    CacheFormat.F16,
                     block -> BLOCKS.add((PrefillMessage.Block) PrefillMessage.of(block.toFrame())));
         }
         vertx = Vertx.vertx();
@@ -127,7 +127,7 @@ class RemotePrefillTest {
                         () -> asker.connect(reader.contact()),
                         generator.onlyStage(),
                         () -> KIND,
-                        CacheType.F16,
+                        CacheFormat.F16,
                         outcomes::add)
                 .assuming(localPerToken));
         var heard = new ArrayList<LocalGenerator.Token>();

@@ -7,8 +7,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.arch.Architectures;
 import shoal.codec.gguf.Gguf;
 import shoal.verticles.forecast.ModelNeeds;
 import tools.jackson.databind.JsonNode;
@@ -34,7 +35,9 @@ public final class ContextOptions {
     }
 
     public ContextMemory memory(Gguf header) {
-        return ContextMemory.of(header, CacheType.of(cacheType == null ? LocalModel.DEFAULT_CACHE : cacheType));
+        CacheFormat format = CacheFormat.of(cacheType == null ? LocalModel.DEFAULT_CACHE : cacheType);
+        return new ContextMemory(
+                Architectures.config(header), Architectures.layout(header).in(format), format.type());
     }
 
     public ModelNeeds needs(Gguf header) {

@@ -11,7 +11,7 @@ import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -81,7 +81,7 @@ public final class LocalModel implements AutoCloseable {
             int maxContext,
             ToLongBiFunction<Gguf, Tokenizer> check)
             throws IOException {
-        CacheType cache = CacheType.of(cacheType);
+        CacheFormat cache = CacheFormat.of(cacheType);
         ModelArrival arrival = model.arrival();
         ModelFile file = arrival == null ? ModelFile.open(model.path()) : null;
         Kernels kernels = null;
@@ -94,7 +94,7 @@ public final class LocalModel implements AutoCloseable {
             HeaderCheck.requireWhole(header);
             Tokenizer tokenizer = Tokenizers.of(header);
             long expertBytes = check.applyAsLong(header, tokenizer);
-            String fastest = expertBytes > 0 ? KernelSettings.CPU : null;
+            String fastest = expertBytes > 0 || cache.needsProcessor() ? KernelSettings.CPU : null;
             var settings = new KernelSettings(
                     kernelName == null || kernelName.equals("auto") ? fastest : kernelName,
                     threads == 0 ? KernelSettings.defaults().threads() : threads,
@@ -109,7 +109,7 @@ public final class LocalModel implements AutoCloseable {
                 source = new PagedModel(source, experts);
             }
             LocalGenerator generator =
-                    LocalGenerator.open(source, tokenizer, new StageSettings(kernels, maxContext, cache));
+                    LocalGenerator.open(source, tokenizer, StageSettings.of(kernels, maxContext, cache));
             if (experts != null) {
                 environment.note(LocalExperts.plan(experts));
             }

@@ -13,9 +13,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.hash.BlockHashers;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Hash256;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.prefix.StateKind;
@@ -56,12 +55,12 @@ final class MadePrefixes {
         var known = new AtomicReference<@Nullable StateKind>();
         return () -> Objects.requireNonNull(known.updateAndGet(kind -> kind != null
                 ? kind
-                : new StateKind(root(file), model.order(), PrefixStates.cacheName(cacheType(model)))));
+                : new StateKind(root(file), model.order(), cacheType(model).label())));
     }
 
-    static CacheType cacheType(LocalModel model) {
+    static CacheFormat cacheType(LocalModel model) {
         try (SequenceMemory empty = model.generator().onlyStage().openSequence()) {
-            return empty.shape().type();
+            return CacheFormat.of(empty.shape());
         }
     }
 

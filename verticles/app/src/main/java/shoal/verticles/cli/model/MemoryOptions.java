@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.draft.DraftPolicy;
@@ -131,7 +131,7 @@ public final class MemoryOptions {
     }
 
     private StageMemory memory(Gguf header, String cacheType) {
-        return Architectures.memory(header, Architectures.config(header).allLayers(), CacheType.of(cacheType))
+        return Architectures.memory(header, Architectures.config(header).allLayers(), CacheFormat.of(cacheType))
                 .less(pagedOut.getOrDefault(identity(header), 0L));
     }
 

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.generate.PromptSource;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Endpoint;
@@ -71,7 +71,7 @@ final class PrefixOptions {
             throw new IllegalArgumentException("--prefill-type goes with --prefill-at");
         }
         if (prefillType != null) {
-            CacheType.of(prefillType.strip());
+            CacheFormat.of(prefillType.strip());
         }
     }
 
@@ -118,7 +118,7 @@ final class PrefixOptions {
                 "Long prompts may be sent to " + target.address()
                         + " or a machine of its swarm. That machine can read them, and could falsify what the model makes of them.");
         var asker = new PeerAsker(environment, secretFile != null ? secretFile : target.secretFile());
-        CacheType sent = prefillType == null ? MadePrefixes.cacheType(model) : CacheType.of(prefillType.strip());
+        CacheFormat sent = prefillType == null ? MadePrefixes.cacheType(model) : CacheFormat.of(prefillType.strip());
         model.generator()
                 .takePromptsFrom(inTurn(
                         shelf, new RemotePrefill(() -> asker.connect(target.address()), stage, kind, sent, outcome -> {

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.generate.ModelDrafter;
 import shoal.bridge.generate.Siblings;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -54,7 +54,7 @@ public final class DraftModel implements AutoCloseable {
 
     /** Its weights and all its contexts. */
     static long memoryBytes(Gguf header, Profile.Compute compute) {
-        return Siblings.memoryBytes(header, CacheType.of(compute.cache()), Scheduler.MOST_GUESSED_SEQUENCES);
+        return Siblings.memoryBytes(header, CacheFormat.of(compute.cache()).type(), Scheduler.MOST_GUESSED_SEQUENCES);
     }
 
     long memoryBytes() {
@@ -86,7 +86,11 @@ public final class DraftModel implements AutoCloseable {
             opened.push(kernels::close);
 
             LocalGenerator generator = LocalGenerator.open(
-                    file, new StageSettings(kernels, 2 * DraftPolicy.MODEL_WINDOW, CacheType.of(compute.cache())));
+                    file,
+                    new StageSettings(
+                            kernels,
+                            2 * DraftPolicy.MODEL_WINDOW,
+                            CacheFormat.of(compute.cache()).type()));
             opened.push(generator::close);
             try (var first = new ModelDrafter(generator, vocabulary, Sampling.GREEDY)) {
                 // Page faults and class loading would pass for its cost.

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
@@ -372,8 +372,8 @@ public final class Placer {
     }
 
     public static ContextMemory memory(Model model, Profile profile) {
-        return new ContextMemory(
-                model.config(), model.layout(), CacheType.of(profile.compute().cache()));
+        CacheFormat format = CacheFormat.of(profile.compute().cache());
+        return new ContextMemory(model.config(), model.layout().in(format), format.type());
     }
 
     /** A plan with the memory of its stages, for people and programs. */

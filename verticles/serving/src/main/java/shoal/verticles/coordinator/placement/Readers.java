@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
@@ -54,7 +55,7 @@ public final class Readers {
                         .forEach(layers -> holders.add(new LayerHolders.Holder(node.contact(), layers, speed)));
             }
         }
-        CacheShape shape = cache.withType(CacheType.of(profile.compute().cache()));
+        CacheShape shape = CacheFormat.of(profile.compute().cache()).applyTo(cache);
         return new LayerHolders(
                 holders,
                 (double) shape.bytesPerPosition() / shape.layers(),
