@@ -1,4 +1,4 @@
-/** What narrower activations and KV caches cost in perplexity. */
+/** What narrower activations and KV caches cost in perplexity and divergence. */
 @NullMarked
 package shoal.bench.precision;
 
