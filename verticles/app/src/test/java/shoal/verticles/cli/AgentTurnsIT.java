@@ -59,7 +59,8 @@ final class AgentTurnsIT {
 
     @Test
     void noAgentSummarisesOrGivesUp() throws Exception {
-        Path model = ScriptedModel.writeReader(directory.resolve(ScriptedModel.NAME + ".gguf"));
+        Path model =
+                ScriptedModel.writeReader(directory.resolve(ScriptedModel.NAME + ".gguf"), project(CodingAgent.QWEN));
         var threads = Executors.newVirtualThreadPerTaskExecutor();
         try (Testbed testbed = Checkout.processes(directory).withOwnHomes()) {
             Computer desk = startSwarm(testbed, model);
@@ -143,9 +144,13 @@ final class AgentTurnsIT {
         }
     }
 
+    private Path project(CodingAgent agent) {
+        return directory.resolve(agent.program()).resolve("project");
+    }
+
     private ProcessBuilder command(CodingAgent agent, String path, URI proxy) throws Exception {
         Path home = Files.createDirectory(directory.resolve(agent.program()));
-        Path project = Files.createDirectory(home.resolve("project"));
+        Path project = Files.createDirectory(project(agent));
         for (int part = 0; part < ScriptedModel.PARTS; part++) {
             Files.writeString(project.resolve("part" + part), TEXT + ScriptedModel.pointerTo(part + 1));
         }

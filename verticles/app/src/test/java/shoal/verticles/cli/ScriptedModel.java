@@ -88,12 +88,20 @@ final class ScriptedModel {
         return folder;
     }
 
-    /** Writes a model that reads the part of which it was last told. With Qwen's vocabulary, prompts have their real lengths. */
-    static Path writeReader(Path file) throws IOException {
+    /**
+     * Writes a model that reads the part of which it was last told. With Qwen's vocabulary, prompts have their real lengths.
+     *
+     * @param qwensProject where Qwen Code reads the parts as files, since its shell loses a short command's output on a busy machine
+     */
+    static Path writeReader(Path file, Path qwensProject) throws IOException {
         var model = new ScriptedModel(PublishedModels.shared("testdata/vocab/ggml-vocab-qwen2.gguf"), 1);
         model.reply("'" + pointerTo(PARTS) + "' in results", READ_ALL);
         for (int part = PARTS - 1; part >= 0; part--) {
-            model.shellReply(part == 0 ? "steps == 0" : "'" + pointerTo(part) + "' in results", "", "cat part" + part);
+            String condition = part == 0 ? "steps == 0" : "'" + pointerTo(part) + "' in results";
+            model.reply(
+                    "'run_shell_command' in names and " + condition,
+                    call("read_file", "{\"file_path\": \"" + qwensProject.resolve("part" + part) + "\"}"));
+            model.shellReply(condition, "", "cat part" + part);
         }
         model.write(file);
         return file;
