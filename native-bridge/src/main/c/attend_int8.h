@@ -47,14 +47,20 @@ INLINE void butterflies(const float *restrict in, float *restrict sums, float *r
     }
 }
 
-static void quantise_query(const struct attention *a, const struct int8_block *b, int i) {
-    int size = b->size, gain = size & -size, sum = 0;
-    const float *in = a->queries + query_offset(a, i);
-    for (int step = 0; 1 << step < gain; step++) {
-        float *out = b->anchors + step % 2 * size;
+/* Int8Page.rotate, for an even size. It returns one half of scratch, which has 2 * size floats. */
+INLINE float *rotate(const float *in, int size, float *scratch) {
+    float *out = scratch;
+    for (int step = 0; 1 << step < (size & -size); step++) {
+        out = scratch + step % 2 * size;
         butterflies(in, out, out + size / 2, size / 2);
         in = out;
     }
+    return out;
+}
+
+static void quantise_query(const struct attention *a, const struct int8_block *b, int i) {
+    int size = b->size, gain = size & -size, sum = 0;
+    const float *in = rotate(a->queries + query_offset(a, i), size, b->anchors);
     float *rotated = b->rotated + i * size;
     i16s most = i_all(0);
     for (int c = 0; c < size; c += 16) {
@@ -125,13 +131,16 @@ INLINE void weigh(int sees_all, int size, int start, const struct run *values, s
     }
 }
 
-/* The nearest page stands in for one that no query sees, since that may not exist. */
+/*
+ * The nearest page stands in for one that no query sees, since that may not exist. A ninth of the prefetches is left to the anchors and the
+ * weights, so that the memory does not rest between the products.
+ */
 INLINE struct run run_at(const struct attention *a, const struct int8_block *b, int start, int64_t offset, int bytes) {
     int first = b->queries[0].first / PAGE, last = (b->queries[b->count - 1].end - 1) / PAGE;
-    struct run r = {.pace = bytes * PACE_UNIT / (b->count * b->size / 4)};
+    struct run r = {.pace = bytes * PACE_UNIT / (b->count * b->size * 9 / 32)};
     for (int p = 0; p < RUN_PAGES; p++) {
         r.pages[p] = page_at(a, max_of(0, min_of(start / PAGE + p, last) - first)) + offset;
-        r.next[p] = page_at(a, min_of(start / PAGE + RUN_PAGES + p, last) - first) + offset;
+        r.next[p] = page_at(a, min_of(start / PAGE + RUNS_AHEAD * RUN_PAGES + p, last) - first) + offset;
     }
     return r;
 }
@@ -143,6 +152,7 @@ static __attribute__((noinline)) void score_int8_run(const struct attention *a, 
         for (int c = 0; c < size; c += 16) {
             f_store(b->anchors + c * RUN_PAGES + 16 * p, f_of_signed(load16(keys.pages[p] + PAGE * size + 64 + c)));
         }
+        ask_next(&keys, count * size / 32 / RUN_PAGES);
     }
     for (; INT_SUMS == 16 && i + 4 <= count; i += 4) {
         score_anchors(4, size, b->anchors, b->rotated + i * size, b->queries + i);
@@ -168,6 +178,7 @@ static __attribute__((noinline)) void sum_int8_run(const struct attention *a, co
     struct run values = run_at(a, b, start, a->values, PAGE * size + 64);
     for (i = 0; i < count; i++) {
         struct query *q = b->queries + i;
+        ask_next(&values, size / 32);
         if (q->first <= start && start + RUN <= q->end) {
             weigh(1, size, start, &values, q, partial_at(partials, size, i));
         } else {

@@ -9,19 +9,19 @@ enum { SCORED_QUERIES = 4, SUMMED_QUERIES = 4, INT_SUMS = 4 };
 enum { SCORED_QUERIES = 2, SUMMED_QUERIES = 1, INT_SUMS = 4 };
 #endif
 
-/* The keys or the values of one head in a run, and those of the next run, which are prefetched evenly while these are multiplied. */
+/* The keys or the values of one head in a run, and those of a later run, which are prefetched evenly while these are in work. */
 struct run {
     const uint8_t *pages[RUN_PAGES], *next[RUN_PAGES];
     int asked, due, pace; /* in 1/PACE_UNIT bytes of each page; pace: for 16 lanes of 16 products */
 };
 
-enum { PACE_UNIT = 256 };
+enum { PACE_UNIT = 256, RUNS_AHEAD = 2 };
 
 INLINE void ask_next(struct run *r, int work) {
     for (r->due += r->pace * work; r->asked < r->due; r->asked += 64 * PACE_UNIT) {
 #pragma GCC unroll 4
         for (int p = 0; p < RUN_PAGES; p++) {
-            _mm_prefetch((const char *)r->next[p] + (unsigned)r->asked / PACE_UNIT, _MM_HINT_T0);
+            _mm_prefetch((const char *)r->next[p] + (unsigned)r->asked / PACE_UNIT, _MM_HINT_T1);
         }
     }
 }

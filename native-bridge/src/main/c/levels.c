@@ -122,6 +122,11 @@ int32_t shoal_attend(int32_t level, int32_t cache, const int64_t *pages, int64_t
     return TABLE[level]->attend(cache, &block, scratch);
 }
 
+void shoal_store_int8(int32_t level, void *page_keys, void *page_values, int32_t slot, const float *keys, const float *values,
+                      int32_t heads, int32_t size, void *scratch) {
+    TABLE[level]->store_int8(page_keys, page_values, slot, keys, values, heads, size, scratch);
+}
+
 void shoal_gate(int32_t level, int32_t gating, float *gates, const float *up, int32_t count) {
     TABLE[level]->gate(gating, gates, up, count);
 }

@@ -18,6 +18,7 @@
 #include "cached_rows.h"
 #include "coded_panels.h"
 #include "coded_rows_256.h"
+#include "store_int8.h"
 #include "few_bits.h"
 #ifdef __AVX512F__
 #include "coded_rows_512.h"
@@ -158,4 +159,4 @@ static int attend(int type, const struct attention *a, float *scratch) {
 
 #define JOIN(a, b) a##b
 #define LEVEL_STRUCT(level) JOIN(level_, level)
-const struct level LEVEL_STRUCT(LEVEL) = {pack, multiply, attend, gate, sum_of_squares, map, recur, multiply_cached};
+const struct level LEVEL_STRUCT(LEVEL) = {pack, multiply, attend, gate, sum_of_squares, map, recur, multiply_cached, store_int8};

@@ -12,7 +12,7 @@
 #endif
 
 /* Counts up when the meaning of an exported symbol changes; a library of another version is not used. */
-#define SHOAL_VERSION 8
+#define SHOAL_VERSION 9
 
 EXPORT int32_t shoal_version(void);
 
@@ -72,6 +72,13 @@ EXPORT int32_t shoal_attend(int32_t level, int32_t cache, const int64_t *pages, 
                             int32_t first_position, int32_t rows, int32_t heads, const float *queries, float *out, int32_t stride,
                             float scale, int32_t window, float cap, const float *sinks, void *scratch, int32_t phase, int32_t from,
                             int32_t to, void *shared);
+
+/*
+ * Stores one position's keys and values of some heads in a page of an int8 cache, as Int8Page.java does. page_keys, page_values: where the
+ * first head's begin in the page. scratch: 2 * size floats.
+ */
+EXPORT void shoal_store_int8(int32_t level, void *page_keys, void *page_values, int32_t slot, const float *keys, const float *values,
+                             int32_t heads, int32_t size, void *scratch);
 
 /* In the order of Op.Gating, which has the formulas. */
 enum { GATE_SILU, GATE_GELU, GATE_CLAMPED_SILU };
@@ -160,6 +167,8 @@ struct level {
     void (*map)(int function, float a, float b, const float *x, const float *y, float *out, int width, int rows);
     void (*recur)(struct recurrence r, float *scratch);
     void (*multiply_cached)(int sums, int halves, struct cached_rows r, const float *in, float *out);
+    void (*store_int8)(uint8_t *page_keys, uint8_t *page_values, int slot, const float *keys, const float *values, int heads, int size,
+                       float *scratch);
 };
 
 #endif

@@ -84,6 +84,19 @@ static void attention(int level) {
     free(numbers), free(of_heads), free(queries), free(memory), free(pages), free(out), free(scratch);
 }
 
+static void store(int level) {
+    int slot = number(), heads = number(), size = number(), bytes = number();
+    uint8_t *page = next(2 * (size_t)bytes);
+    float *keys = next(sizeof(float) * heads * size), *values = next(sizeof(float) * heads * size);
+    float *scratch = room(2 * sizeof(float) * size), *out = room(2 * sizeof(float) * bytes);
+    shoal_store_int8(level, page, page + bytes, slot, keys, values, heads, size, scratch);
+    for (int i = 0; i < 2 * bytes; i++) {
+        out[i] = page[i];
+    }
+    fwrite(out, sizeof(float), 2 * (size_t)bytes, stdout);
+    free(page), free(keys), free(values), free(scratch), free(out);
+}
+
 /* All gatings, one after the other, and the sum of squares. */
 static void elements(int level) {
     int count = number();
@@ -153,6 +166,7 @@ int main(int count, char **arguments) {
             case 1: attention(level); break;
             case 2: elements(level); break;
             case 3: hybrid(level); break;
+            case 5: store(level); break;
             default: hashes();
         }
     }

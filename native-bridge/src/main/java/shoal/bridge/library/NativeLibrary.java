@@ -15,7 +15,7 @@ import java.util.Locale;
  */
 public sealed interface NativeLibrary {
     /** What the library's C header says; see shoal.h. */
-    int VERSION = 8;
+    int VERSION = 9;
 
     /** The system property that, set to {@code false}, leaves native code alone. */
     String SWITCH = "shoal.native";

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import shoal.bridge.hash.ScalarChunks;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.ffm.InstructionSet;
 import shoal.bridge.kernel.ffm.Layout;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -34,11 +35,15 @@ import shoal.codec.gguf.GgmlType;
 
 /** The plain loops, who write down what they were asked and what they answered, as src/test/c/agree.c reads it. */
 final class NativeCases implements HostOperations {
+    /** Emulators are slow, so only one store in so many is a case. The number is odd, so that all slots of a page have their turn. */
+    private static final int SAMPLED_STORES = 37;
+
     private final ScalarOperations scalar = new ScalarOperations();
     private final ByteArrayOutputStream cases = new ByteArrayOutputStream();
     private final List<String> names = new ArrayList<>();
     private final List<float[]> answers = new ArrayList<>();
     private final InstructionSet level;
+    private int stores;
 
     NativeCases(InstructionSet level) {
         this.level = level;
@@ -187,6 +192,29 @@ final class NativeCases implements HostOperations {
         names.add((blake3 ? "BLAKE3" : "SHA-256") + " by variant " + variant + " of " + count + " times " + length
                 + " bytes");
         answers.add(MemorySegment.ofArray(hashes.array()).toArray(ValueLayout.JAVA_FLOAT_UNALIGNED));
+    }
+
+    /** The answer is the page's bytes, one in each number, since some of their words are no numbers. */
+    @Override
+    public void store(Int8Page.Row row) {
+        if (++stores % SAMPLED_STORES != 0) {
+            scalar.store(row);
+            return;
+        }
+        int bytes = (int) (row.heads() * HostSequence.PAGE_POSITIONS * Int8Page.headBytes(row.size()));
+        List<MemorySegment> halves =
+                List.of(row.page().asSlice(row.keysAt(), bytes), row.page().asSlice(row.valuesAt(), bytes));
+        add(5, row.slot(), row.heads(), row.size(), bytes);
+        halves.forEach(half -> cases.writeBytes(half.toArray(ValueLayout.JAVA_BYTE)));
+        add(row.keys(), row.from(), row.heads() * row.size());
+        add(row.values(), row.from(), row.heads() * row.size());
+        scalar.store(row);
+        float[] answer = new float[2 * bytes];
+        for (int i = 0; i < answer.length; i++) {
+            answer[i] = Byte.toUnsignedInt(halves.get(i / bytes).get(ValueLayout.JAVA_BYTE, i % bytes));
+        }
+        names.add("int8 keys and values of " + row.size() + " in slot " + row.slot());
+        answers.add(answer);
     }
 
     @Override

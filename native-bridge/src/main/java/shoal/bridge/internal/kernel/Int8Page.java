@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
 
 /**
@@ -35,9 +36,40 @@ public final class Int8Page {
 
     private Int8Page() {}
 
+    public static boolean fits(int size) {
+        return size % CacheType.BLOCK == 0 && size <= LARGEST_HEAD;
+    }
+
     /** Bytes that one key, or one value, takes. */
     public static long headBytes(int size) {
         return (long) size + Integer.BYTES + size / PAGE;
+    }
+
+    /**
+     * One position's keys and values of neighbouring heads, and their place in a page.
+     *
+     * @param keysAt where the first head's keys begin in the page
+     * @param from where the first head begins in both arrays
+     */
+    public record Row(
+            MemorySegment page,
+            long keysAt,
+            long valuesAt,
+            int slot,
+            float[] keys,
+            float[] values,
+            int from,
+            int heads,
+            int size) {}
+
+    /** This defines the bits, and store_int8.h follows it. */
+    public static void store(Row row) {
+        for (int head = 0; head < row.heads; head++) {
+            long at = head * headBytes(row.size) * PAGE;
+            int from = row.from + head * row.size;
+            storeKey(row.page, row.keysAt + at, row.slot, row.keys, from, row.size);
+            storeValue(row.page, row.valuesAt + at, row.slot, row.values, from, row.size);
+        }
     }
 
     /** @param at where the head's keys begin in the page */

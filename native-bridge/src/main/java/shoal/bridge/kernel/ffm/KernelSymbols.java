@@ -12,6 +12,7 @@ import java.lang.invoke.MethodHandle;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -30,6 +31,7 @@ final class KernelSymbols {
     private final MethodHandle multiply;
     private final MethodHandle attendBytes;
     private final MethodHandle attend;
+    private final MethodHandle storeInt8;
     private final MethodHandle gate;
     private final MethodHandle sumOfSquares;
 
@@ -54,6 +56,11 @@ final class KernelSymbols {
                 "shoal_gate", FunctionDescriptor.ofVoid(JAVA_INT, JAVA_INT, ADDRESS, ADDRESS, JAVA_INT), critical);
         sumOfSquares = library.bind(
                 "shoal_sum_of_squares", FunctionDescriptor.of(JAVA_FLOAT, JAVA_INT, ADDRESS, JAVA_INT), critical);
+        storeInt8 = library.bind(
+                "shoal_store_int8",
+                FunctionDescriptor.ofVoid(
+                        JAVA_INT, ADDRESS, ADDRESS, JAVA_INT, ADDRESS, ADDRESS, JAVA_INT, JAVA_INT, ADDRESS),
+                critical);
         attendBytes = library.bind(
                 "shoal_attend_bytes", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT));
         attend = library.bind(
@@ -217,6 +224,23 @@ final class KernelSymbols {
         if (rc != 0) {
             throw new IllegalStateException(
                     "the native library has no attention over a cache of type " + sequence.format());
+        }
+    }
+
+    void store(InstructionSet level, Int8Page.Row row, MemorySegment scratch) {
+        try {
+            storeInt8.invokeExact(
+                    level.ordinal(),
+                    row.page().asSlice(row.keysAt()),
+                    row.page().asSlice(row.valuesAt()),
+                    row.slot(),
+                    NativeOperations.slice(row.keys(), row.from()),
+                    NativeOperations.slice(row.values(), row.from()),
+                    row.heads(),
+                    row.size(),
+                    scratch);
+        } catch (Throwable failure) {
+            throw unexpected(failure);
         }
     }
 

@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import java.util.List;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.internal.kernel.host.Int8Attention;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -41,6 +42,10 @@ final class NativeAttention {
         this.level = level;
         this.callProducts = callProducts;
         this.scratch = scratch;
+    }
+
+    void store(Int8Page.Row row) {
+        symbols.store(level, row, scratch.get().room(2L * Float.BYTES * row.size()));
     }
 
     void attend(AttentionBlock block) {

@@ -6,6 +6,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
@@ -19,6 +20,7 @@ import shoal.bridge.kernel.host.HostWeights;
 import shoal.bridge.kernel.host.RecurrenceBlock;
 import shoal.bridge.library.NativeLibrary;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.internal.Internal;
 
 /**
  * Products of matrices, attention, recurrences and element-wise functions in C, with the bits of the plain loops; everything else is
@@ -230,6 +232,17 @@ public final class NativeOperations implements HostOperations {
     @Override
     public void attendTogether(List<AttentionBlock> blocks, ComputePool pool) {
         attention.attendTogether(blocks, pool);
+    }
+
+    /**
+     * In C.
+     *
+     * @hidden
+     */
+    @Internal
+    @Override
+    public void store(Int8Page.Row row) {
+        attention.store(row);
     }
 
     static MemorySegment slice(float[] values, int from) {

@@ -181,7 +181,7 @@ public final class HostEncoder {
                     System.arraycopy(keys.values(), (row * heads + head) * size, key, head * padded, size);
                     System.arraycopy(values.values(), (row * heads + head) * size, value, head * padded, size);
                 }
-                memory.store(0, firstRow + row, key, value, 0);
+                memory.store(operations, 0, firstRow + row, key, value, 0);
             }
         }
 

@@ -253,7 +253,7 @@ final class HostInterpreter {
         tokens.forEachByPages(
                 pool,
                 4L * keys.width(),
-                t -> tokens.sequence(t).store(layer, tokens.position(t), k, v, t * keys.width()));
+                t -> tokens.sequence(t).store(operations, layer, tokens.position(t), k, v, t * keys.width()));
     }
 
     private void gate(HostBuffer gate, HostBuffer up, Op.Gating gating, int rows) {

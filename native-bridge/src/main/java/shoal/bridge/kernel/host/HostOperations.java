@@ -2,10 +2,12 @@ package shoal.bridge.kernel.host;
 
 import java.util.List;
 import java.util.Set;
+import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.group.Packing;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.internal.Internal;
 
 /**
  * The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.SumOrder}; all
@@ -63,6 +65,16 @@ public interface HostOperations {
      * threads may call it at once, on blocks whose results do not overlap.
      */
     void attend(AttentionBlock block);
+
+    /**
+     * Stores one position's keys and values of some heads in a page of an int8 cache.
+     *
+     * @hidden
+     */
+    @Internal
+    default void store(Int8Page.Row row) {
+        Int8Page.store(row);
+    }
 
     /** Whether {@link #attendTogether} takes heads of this size, and lets several threads share each block. */
     default boolean dividesAttention(int headSize) {

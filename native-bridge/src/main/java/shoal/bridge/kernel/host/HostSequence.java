@@ -185,13 +185,42 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         return block + (long) Short.BYTES * PAGE_POSITIONS + (long) column * PAGE_POSITIONS + slot;
     }
 
-    void store(int layer, int position, float[] keys, float[] values, int offset) {
-        store(layer, position, keys, values, offset, 0, shape.part(layer).heads());
+    void store(HostOperations operations, int layer, int position, float[] keys, float[] values, int offset) {
+        store(
+                operations,
+                layer,
+                position,
+                keys,
+                values,
+                offset,
+                0,
+                shape.part(layer).heads());
     }
 
     /** Stores heads first..end-1. The offset is where head 0 begins in the arrays. */
-    void store(int layer, int position, float[] keys, float[] values, int offset, int first, int end) {
+    void store(
+            HostOperations operations,
+            int layer,
+            int position,
+            float[] keys,
+            float[] values,
+            int offset,
+            int first,
+            int end) {
         int size = headSize(layer);
+        if (format == CacheFormat.INT8) {
+            operations.store(new Int8Page.Row(
+                    page(layer, position),
+                    keysOffset(layer, first),
+                    valuesOffset(layer, first),
+                    position % PAGE_POSITIONS,
+                    keys,
+                    values,
+                    offset + first * size,
+                    end - first,
+                    size));
+            return;
+        }
         for (int head = first; head < end; head++) {
             storeKey(
                     page(layer, position),
@@ -235,7 +264,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                     }
                 }
             }
-            case INT8 -> Int8Page.storeKey(page, to, slot, keys, from, size);
+            case INT8 -> throw new IllegalStateException("the kernels store int8 keys");
         }
     }
 
@@ -260,7 +289,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
                     }
                 }
             }
-            case INT8 -> Int8Page.storeValue(page, head, slot, values, from, size);
+            case INT8 -> throw new IllegalStateException("the kernels store int8 values");
         }
     }
 

@@ -112,6 +112,7 @@ final class OwnPart {
                     4L * width,
                     t -> tokens.sequence(t)
                             .store(
+                                    host.operations,
                                     ownPart(op.layer()),
                                     tokens.position(t),
                                     keys,
