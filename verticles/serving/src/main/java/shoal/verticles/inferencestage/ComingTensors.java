@@ -30,6 +30,9 @@ final class ComingTensors implements TensorSource {
     private final List<Asked> asked = new ArrayList<>();
     private int ready;
 
+    /** From then on further stages are opened from this source, such as sections, and nobody would wait for their tensors. */
+    private volatile boolean hasCome;
+
     /**
      * A tensor that will be needed.
      *
@@ -54,11 +57,14 @@ final class ComingTensors implements TensorSource {
 
     @Override
     public boolean isWhole() {
-        return !inPlace;
+        return !inPlace || hasCome;
     }
 
     @Override
     public MemorySegment tensor(TensorInfo tensor) {
+        if (hasCome) {
+            return file.tensor(tensor);
+        }
         int layer = places.layerOf(tensor.name());
         if (layer >= 0) {
             tell(layer - layers.first());
@@ -76,6 +82,9 @@ final class ComingTensors implements TensorSource {
 
     @Override
     public MemorySegment place(TensorInfo tensor) {
+        if (hasCome) {
+            return file.placeOf(tensor);
+        }
         if (!inPlace) {
             return tensor(tensor);
         }
@@ -85,7 +94,7 @@ final class ComingTensors implements TensorSource {
 
     @Override
     public void whenHere(TensorInfo tensor, Consumer<MemorySegment> reader) {
-        if (inPlace) {
+        if (!isWhole()) {
             asked.add(new Asked(layerOf(tensor), tensor, reader));
         } else {
             reader.accept(tensor(tensor));
@@ -120,6 +129,7 @@ final class ComingTensors implements TensorSource {
             }
             next.reader().accept(tensor(next.tensor()));
         }
+        hasCome = true;
         here.accept(layers.count());
     }
 
