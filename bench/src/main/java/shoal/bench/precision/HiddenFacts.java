@@ -8,9 +8,23 @@ import shoal.bridge.model.text.Tokenizer;
 
 /** A text with made-up facts spread over its first part, and the questions that ask for them. */
 record HiddenFacts(List<Integer> tokens, List<Question> questions) {
-    private static final List<String> DOORS = List.of(
-            "garden", "cellar", "kitchen", "library", "garage", "attic", "office", "stable", "chapel", "museum",
-            "harbour", "bakery", "school", "tower", "theatre", "factory");
+    private static final int FACTS = 64;
+
+    /** Small models mix up facts that differ in one word, so each has one of these forms, and a name of its own. */
+    private static final List<String> FORMS = List.of(
+            "The ship %s has cabin",
+            "Doctor %s waits in room",
+            "The village of %s lies on road",
+            "Aunt %s rents locker",
+            "The horse %s wears number",
+            "Hotel %s is reached by bus",
+            "The poem %s begins on page",
+            "Captain %s boards flight");
+
+    private static final List<String> FIRST_SYLLABLES =
+            List.of("Zor", "Quil", "Brum", "Hax", "Yel", "Frob", "Wim", "Krag");
+    private static final List<String> LAST_SYLLABLES =
+            List.of("vant", "dusk", "pero", "gild", "moth", "nix", "tula", "berg");
 
     /** A fact's sentence once more. The model is to continue it from the token at answerAt on. */
     record Question(List<Integer> tokens, int answerAt) {}
@@ -24,11 +38,13 @@ record HiddenFacts(List<Integer> tokens, List<Question> questions) {
         }
         var random = new Random(1);
         var questions = new ArrayList<Question>();
-        int spacing = (length - clear) / DOORS.size();
+        int spacing = (length - clear) / FACTS;
         int free = 1;
-        for (int i = 0; i < DOORS.size(); i++) {
-            String opening = "\nThe secret code of the " + DOORS.get(i) + " door is";
-            String sentence = opening + " " + random.nextInt(10_000, 100_000);
+        for (int i = 0; i < FACTS; i++) {
+            int round = i / FORMS.size();
+            String name = FIRST_SYLLABLES.get(round) + LAST_SYLLABLES.get((i + round) % LAST_SYLLABLES.size());
+            String opening = "\n" + FORMS.get(i % FORMS.size()).replace("%s", name);
+            String sentence = opening + " " + random.nextInt(100, 1_000);
             List<Integer> fact = encode(tokenizer, sentence + ".\n", false);
             int at = Math.max(free, i * spacing + spacing / 2);
             if (at + fact.size() <= length - clear) {
