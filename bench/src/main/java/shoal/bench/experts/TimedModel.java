@@ -10,11 +10,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.generate.PromptSource;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
-import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Hash256;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.Sampling;
@@ -43,7 +41,7 @@ final class TimedModel implements AutoCloseable {
     }
 
     StateKind kind(Hash256 root) {
-        return new StateKind(root, model.order(), PrefixStates.cacheName(CacheType.F16));
+        return new StateKind(root, model.order(), model.cacheFormat().label());
     }
 
     /** The tokens carry their log probabilities, so equal answers mean equal bits. */

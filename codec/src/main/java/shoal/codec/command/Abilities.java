@@ -1,6 +1,7 @@
 package shoal.codec.command;
 
 import java.util.List;
+import shoal.codec.base.Hash256;
 import shoal.codec.internal.Internal;
 
 /** What a node lists beside its model families, since older nodes of those families lack it. Tensor types go by their names. */
@@ -24,6 +25,14 @@ public final class Abilities {
     @Internal
     public static final String SHARED_PAGES = "shared-pages";
 
+    /**
+     * It keeps an int8 KV cache where a command asks for that. That depends on its kernels and settings.
+     *
+     * @hidden
+     */
+    @Internal
+    public static final String INT8_CACHE = "int8-cache";
+
     /** It counts large embedding tables as lying on its disk. */
     public static final String TABLES = "tables";
 
@@ -32,4 +41,14 @@ public final class Abilities {
             List.of(OVERLAYS, IDEFICS, SECTIONS, TABLES, WIDE_ADAPTERS, "Q1_0", "Q2_0", "NVFP4");
 
     private Abilities() {}
+
+    /**
+     * It has saved prefixes of this model that only an F16 cache can use.
+     *
+     * @hidden
+     */
+    @Internal
+    public static String f16Prefixes(Hash256 model) {
+        return "f16-prefixes:" + model.toHex();
+    }
 }

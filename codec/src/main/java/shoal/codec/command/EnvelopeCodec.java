@@ -16,6 +16,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
+import shoal.codec.internal.Internal;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -40,6 +41,7 @@ public final class EnvelopeCodec {
     public static final int MAX_BYTES = 64 * 1024;
 
     private static final int MAX_DEPTH = 16;
+    private static final String INT8_CACHE = "int8_cache";
     private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
                     .streamReadConstraints(StreamReadConstraints.builder()
                             .maxNestingDepth(MAX_DEPTH)
@@ -57,6 +59,16 @@ public final class EnvelopeCodec {
 
     /** @throws IllegalArgumentException if the envelope is larger than {@link #MAX_BYTES} */
     public static String write(Envelope envelope) {
+        return write(envelope, false);
+    }
+
+    /**
+     * The same. The commands' records can gain no component, so a wish for an int8 KV cache travels beside them.
+     *
+     * @hidden
+     */
+    @Internal
+    public static String write(Envelope envelope, boolean int8Cache) {
         ObjectNode json = JSON.createObjectNode();
         switch (envelope) {
             case Envelope.Request request -> {
@@ -67,6 +79,9 @@ public final class EnvelopeCodec {
                     json.put("to", request.to());
                 }
                 ObjectNode params = params(request.command());
+                if (int8Cache) {
+                    params.put(INT8_CACHE, true);
+                }
                 if (!params.isEmpty()) {
                     json.set("params", params);
                 }
@@ -512,6 +527,16 @@ public final class EnvelopeCodec {
             throw new BadRequestException(new Envelope.Failure(
                     command, requestId, String.valueOf(refused.getMessage()), ErrorCode.MALFORMED));
         }
+    }
+
+    /**
+     * Whether a request that {@link #readRequest} has accepted was written with that wish.
+     *
+     * @hidden
+     */
+    @Internal
+    public static boolean asksForInt8Cache(String text) {
+        return new Fields("", parse(text)).objectOrEmpty("params").flagOr(INT8_CACHE, false);
     }
 
     /** Reads a reply to a command. @throws MalformedException naming the field that is wrong */

@@ -90,7 +90,7 @@ final class ContextRoom {
         }
         if (rejoinDue && turn.answers() == 0 && roster.leaving().isEmpty()) {
             rejoinDue = false;
-            return "other models leave them another share of the memory";
+            return "their share of the memory, or their KV cache, has changed";
         }
         return null;
     }

@@ -11,6 +11,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.Fields;
+import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.wire.Frame;
 
 /** What a coordinator asks a node about kept prefixes, and the node's answers. Prompts appear only as hashes. */
@@ -29,8 +30,9 @@ public sealed interface PrefixMessage {
             return new Subject(model, order, pages.upTo(positions));
         }
 
+        /** @param cache the node's type, which counts unless the order names int8 */
         public StateKind kind(String cache) {
-            return new StateKind(model, order, cache);
+            return new StateKind(model, Int8Order.unmarked(order), Int8Order.isMarked(order) ? "int8" : cache);
         }
     }
 

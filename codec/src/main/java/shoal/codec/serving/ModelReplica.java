@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Drafting;
 import shoal.codec.pipeline.EmbeddingQueue;
@@ -264,7 +265,11 @@ final class ModelReplica {
         /** Nothing checks what inexact helpers compute, so that stays in memory. */
         @Override
         public @Nullable String order() {
-            return wasHelped ? null : memory.exact() ? stages.order() : Provenance.ANY_INEXACT;
+            return wasHelped
+                    ? null
+                    : memory.exact()
+                            ? stages.order()
+                            : Int8Order.marked(Provenance.ANY_INEXACT, Int8Order.isMarked(stages.order()));
         }
 
         /** The journal knows only the primary's provenance. */

@@ -12,6 +12,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
@@ -62,8 +63,11 @@ public record Pipeline(Epoch epoch, List<Hop> hops) {
         List<LayerRange> cut = hops.stream().map(hop -> hop.shard().layers()).toList();
         return orders.stream().distinct().count() == 1 && rounded.isEmpty()
                 ? orders.getFirst()
-                : (orders.stream().allMatch(order -> Provenance.of(order).exact()) ? "" : Provenance.BY_BATCH) + "cut "
-                        + Hash256.sha256((orders + " " + cut + rounded).getBytes(StandardCharsets.UTF_8));
+                : Int8Order.marked(
+                        (orders.stream().allMatch(order -> Provenance.of(order).exact()) ? "" : Provenance.BY_BATCH)
+                                + "cut "
+                                + Hash256.sha256((orders + " " + cut + rounded).getBytes(StandardCharsets.UTF_8)),
+                        orders.stream().allMatch(Int8Order::isMarked));
     }
 
     public NodeId node(int stage) {

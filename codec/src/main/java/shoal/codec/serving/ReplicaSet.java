@@ -90,7 +90,7 @@ final class ReplicaSet {
             List<NodeId> both = Stream.concat(primary.stages.pipeline().nodes().stream(), pipeline.nodes().stream())
                     .sorted()
                     .toList();
-            ((KvTransfers) context.mover()).compareCaches(both, areAlike -> {
+            ((KvTransfers) context.mover()).compareCaches(both, primary.stages.order(), areAlike -> {
                 hasNews = true;
                 isChecked = areAlike;
                 if (areAlike) {

@@ -389,7 +389,7 @@ Try(0-0@a, 1-1@b, epoch 2, PT1M)""", loaded());
         passed();
         assertEquals("""
 StandBy([null, null])
-layers move: other models leave them another share of the memory
+layers move: their share of the memory, or their KV cache, has changed
 Watch([a, b])
 Try(0-0@a, 1-1@b, epoch 3, PT1M)""", feed(new UpkeepInput.Room(true, true)));
     }

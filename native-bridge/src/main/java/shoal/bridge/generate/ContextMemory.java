@@ -3,10 +3,10 @@ package shoal.bridge.generate;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.ModelConfig;
@@ -15,6 +15,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.internal.Internal;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.PlacementPlan;
@@ -32,6 +33,16 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
 
     public static ContextMemory of(Gguf header, CacheType type) {
         return new ContextMemory(Architectures.config(header), Architectures.layout(header), type);
+    }
+
+    /**
+     * The same for any format.
+     *
+     * @hidden
+     */
+    @Internal
+    public static ContextMemory of(ModelLayout layout, CacheFormat format) {
+        return new ContextMemory(layout.config(), layout.in(format), format.type());
     }
 
     private long bytes(LayerRange layers, int positions) {
@@ -116,7 +127,9 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
         stage.put("layers", List.of(layers.first(), layers.last()));
         stage.put("input_bytes_per_token", inputBytes(layers.first()));
         stage.put("weights_bytes", weightsBytes);
-        stage.put("cache_type", type.name().toLowerCase(Locale.ROOT));
+        stage.put(
+                "cache_type",
+                CacheFormat.of(layout.cache(config.allLayers(), type)).label());
         stage.put("cache_bytes_per_token", shape.bytesPerPosition());
         stage.put("snapshot_bytes", shape.snapshotBytes());
         stage.put("context_bytes", byContext(layers, chosen));

@@ -77,27 +77,6 @@ public interface Kernels extends AutoCloseable {
     /** Makes a program runnable; its weights were prepared by these kernels. */
     CompiledStage compile(StageProgram program);
 
-    /**
-     * These kernels, for stages that keep their keys and values in int8. Only one of the two is to be closed.
-     *
-     * @hidden
-     */
-    @Internal
-    default Kernels withInt8Cache() {
-        throw new IllegalArgumentException("a KV cache of type int8 needs the CPU, and " + name()
-                + " is a device; leave one of the two settings out");
-    }
-
-    /**
-     * Whether {@link #withInt8Cache} made them.
-     *
-     * @hidden
-     */
-    @Internal
-    default boolean hasInt8Cache() {
-        return false;
-    }
-
     /** The CPU kernels among these. They are these themselves if there are no others. */
     default Kernels onProcessor() {
         return this;

@@ -6,6 +6,7 @@ import java.nio.ByteOrder;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.NoNumberException;
@@ -15,6 +16,7 @@ import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.TopLogits;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.Internal;
 
 /**
  * A range of a model's layers, ready to run. {@link shoal.bridge.model.arch.Architectures} opens it, and the tensor
@@ -35,6 +37,7 @@ public final class Stage implements AutoCloseable {
     private final int inputWidth;
     private final int rowWidth;
     private final Extras extras;
+    private final CacheFormat cacheFormat;
     private final StageHelpers helpers = new StageHelpers();
     private volatile int layersHere;
     private @Nullable Stage draftBlock;
@@ -90,6 +93,26 @@ public final class Stage implements AutoCloseable {
             TensorSource source,
             @Nullable Pooling pooling,
             Extras extras) {
+        this(layout, range, compiled, contextLength, memory, source, pooling, extras, CacheFormat.F32);
+    }
+
+    /**
+     * The same, with the format that the program was compiled for.
+     *
+     * @hidden
+     */
+    @Internal
+    public Stage(
+            ModelLayout layout,
+            LayerRange range,
+            CompiledStage compiled,
+            int contextLength,
+            StageMemory memory,
+            TensorSource source,
+            @Nullable Pooling pooling,
+            Extras extras,
+            CacheFormat cacheFormat) {
+        this.cacheFormat = cacheFormat;
         this.layout = layout;
         this.extras = extras;
         inputWidth = layout.rowWidth(range.first());
@@ -161,6 +184,16 @@ public final class Stage implements AutoCloseable {
 
     public ModelLayout layout() {
         return layout;
+    }
+
+    /**
+     * That of the model's KV cache, also where these layers keep no keys and values.
+     *
+     * @hidden
+     */
+    @Internal
+    public CacheFormat cacheFormat() {
+        return cacheFormat;
     }
 
     /** F32 values per row of a later stage's input. */

@@ -30,14 +30,25 @@ public record StageSettings(Kernels kernels, int maxContext, CacheType cacheType
     }
 
     /**
-     * With any format. This record can gain no component, so the kernels carry the choice of int8.
+     * With any format.
      *
      * @hidden
      */
     @Internal
     public static StageSettings of(Kernels kernels, int maxContext, CacheFormat format) {
-        return new StageSettings(
-                format == CacheFormat.INT8 ? kernels.withInt8Cache() : kernels, maxContext, format.type());
+        if (format != CacheFormat.INT8) {
+            return new StageSettings(kernels, maxContext, format.type());
+        }
+        if (!CacheFormat.allowInt8(kernels)) {
+            throw new IllegalArgumentException("a KV cache of type int8 needs the CPU, and " + kernels.name()
+                    + " is a device; leave one of the two settings out");
+        }
+        return new StageSettings(new KernelsWithInt8Cache(kernels), maxContext, format.type());
+    }
+
+    @Override
+    public Kernels kernels() {
+        return kernels instanceof KernelsWithInt8Cache(Kernels marked) ? marked : kernels;
     }
 
     /**
@@ -47,6 +58,6 @@ public record StageSettings(Kernels kernels, int maxContext, CacheType cacheType
      */
     @Internal
     public CacheFormat cacheFormat() {
-        return cacheType == CacheType.F16 && kernels.hasInt8Cache() ? CacheFormat.INT8 : CacheFormat.of(cacheType);
+        return kernels instanceof KernelsWithInt8Cache ? CacheFormat.INT8 : CacheFormat.of(cacheType);
     }
 }

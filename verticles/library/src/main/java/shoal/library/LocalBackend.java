@@ -6,7 +6,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.ReentrantLock;
 import shoal.bridge.generate.HeaderCheck;
-import shoal.bridge.kernel.CacheType;
+import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -33,7 +34,8 @@ abstract sealed class LocalBackend implements Backend permits LocalChat, LocalEm
         this.parts = parts;
     }
 
-    static LocalBackend open(Path path, KernelSettings wanted, int contextLength, int parallel, int conversations) {
+    static LocalBackend open(
+            Path path, KernelSettings wanted, CacheSetting cache, int contextLength, int parallel, int conversations) {
         ModelFile file = null;
         Kernels kernels = null;
         LocalBackend backend = null;
@@ -43,7 +45,10 @@ abstract sealed class LocalBackend implements Backend permits LocalChat, LocalEm
             HeaderCheck.requireWhole(file.header());
             Tokenizer tokenizer = Tokenizers.of(file.header());
             kernels = KernelChoice.open(wanted).kernels();
-            var parts = new Parts(file, tokenizer, new StageSettings(kernels, contextLength, CacheType.F16), parallel);
+            CacheFormat format = cache.format(
+                    Architectures.layout(file.header()),
+                    CacheFormat.allowInt8(kernels) && Architectures.prefersInt8(file.header()));
+            var parts = new Parts(file, tokenizer, StageSettings.of(kernels, contextLength, format), parallel);
             backend = pooling == null ? new LocalChat(parts, conversations) : new LocalEmbeddings(parts, pooling);
             return backend;
         } catch (IOException | MalformedException unusable) {

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.library.NativeAccess;
 import shoal.bridge.model.ModelConfig;
@@ -241,6 +242,7 @@ public final class Shoal implements AutoCloseable {
         private @Nullable String device;
         private int threads = KernelSettings.defaults().threads();
         private int contextLength = ModelConfig.MAX_CONTEXT;
+        private CacheSetting cache = CacheSetting.AUTO;
         private int parallel = 4;
         private int cachedConversations = 8;
 
@@ -282,6 +284,18 @@ public final class Shoal implements AutoCloseable {
         }
 
         /**
+         * Chooses how keys and values are kept.
+         *
+         * @param name {@code f32}, {@code f16}, {@code q8_0} or {@code int8}. The default is {@code auto}: int8 for quantised weights
+         *     on a CPU, and otherwise f16
+         * @return these settings
+         */
+        public Local cacheType(String name) {
+            cache = CacheSetting.of(name);
+            return this;
+        }
+
+        /**
          * Sets how many calls take turns token by token. Further calls wait in the order of their arrival.
          *
          * @param calls by default 4; as many KV caches are kept for calls outside of a {@link Conversation}
@@ -308,8 +322,11 @@ public final class Shoal implements AutoCloseable {
             // Looking for a GPU is a native call too.
             String provider = KernelSettings.providerFor(null, device);
             var kernels = new KernelSettings(
-                    provider == null && !NativeAccess.isAllowed() ? KernelSettings.CPU : provider, threads);
-            return new Shoal(LocalBackend.open(file, kernels, contextLength, parallel, cachedConversations));
+                    provider == null && (cache.needsProcessor() || !NativeAccess.isAllowed())
+                            ? KernelSettings.CPU
+                            : provider,
+                    threads);
+            return new Shoal(LocalBackend.open(file, kernels, cache, contextLength, parallel, cachedConversations));
         }
     }
 

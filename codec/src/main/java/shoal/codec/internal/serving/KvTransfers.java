@@ -17,6 +17,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvDirectory;
 import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineEffect;
@@ -86,7 +87,9 @@ public final class KvTransfers implements KvMover {
         PrefixMessage.Subject own = subject(prefix, wait.most(), prefix.scope());
         // An inexact conversation goes on with any kernels, and inexact kernels go on with what CPUs have read.
         List<String> orders = wish.mayBeForeign()
-                ? List.of(Provenance.of(own.order()).exact() ? own.order() : network.cpuOrder(), Provenance.ANY_INEXACT)
+                ? List.of(
+                        Provenance.of(own.order()).exact() ? own.order() : network.cpuOrder(),
+                        Int8Order.marked(Provenance.ANY_INEXACT, Int8Order.isMarked(own.order())))
                 : List.of(own.order());
         var queries = new ArrayList<KvDirectory.Query>();
         orders.forEach(order ->
@@ -237,13 +240,11 @@ public final class KvTransfers implements KvMover {
                 done);
     }
 
-    /** Tells whether these nodes have one type of KV cache. Their reduction orders do not name it, and it changes the bits. */
-    public void compareCaches(List<NodeId> nodes, Consumer<Boolean> areAlike) {
+    /** Tells whether these nodes have one type of KV cache under this order. That tells only int8 from the others, and each changes the bits. */
+    public void compareCaches(List<NodeId> nodes, String order, Consumer<Boolean> areAlike) {
         var any = new KvDirectory.Query(
                 new PrefixMessage.Subject(
-                        model,
-                        network.cpuOrder(),
-                        PageHashes.of(new int[PageHashes.PAGE_POSITIONS], PageHashes.PAGE_POSITIONS)),
+                        model, order, PageHashes.of(new int[PageHashes.PAGE_POSITIONS], PageHashes.PAGE_POSITIONS)),
                 false);
         Runnable told = KvQuestions.afterAll(nodes.size(), () -> areAlike.accept(directory.cacheOf(nodes) != null));
         nodes.forEach(node -> questions.find(node, "", any, _ -> told.run()));

@@ -4,6 +4,7 @@ import java.util.Locale;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.Kernels;
 
 /**
  * The KV caches that a user can name: each {@link CacheType}, and int8. That released enum can gain no case, so an int8 cache is one of
@@ -56,6 +57,11 @@ public enum CacheFormat {
         return of(shape.type());
     }
 
+    /** Only the CPU's kernels have int8, and only they keep the order of sums. */
+    public static boolean allowInt8(Kernels kernels) {
+        return kernels.keepsSumOrder();
+    }
+
     public CacheType type() {
         return type;
     }
@@ -63,10 +69,6 @@ public enum CacheFormat {
     /** As in settings, messages and files. */
     public String label() {
         return name().toLowerCase(Locale.ROOT);
-    }
-
-    public boolean needsProcessor() {
-        return this == INT8;
     }
 
     /** Bytes that one head's key, or its value, takes per position. */
@@ -83,7 +85,7 @@ public enum CacheFormat {
         if (part.kind() != CachePart.Kind.KEYS_AND_VALUES) {
             return part;
         }
-        if (this == INT8 && (part.size() % CacheType.BLOCK != 0 || part.size() > Int8Page.LARGEST_HEAD)) {
+        if (this == INT8 && !Int8Page.fits(part.size())) {
             throw new IllegalArgumentException(
                     "a KV cache of type int8 needs heads of whole blocks of " + CacheType.BLOCK + " values, up to "
                             + Int8Page.LARGEST_HEAD + "; this model's have " + part.size() + "; choose f16 or f32");

@@ -10,7 +10,6 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.group.Deal;
-import shoal.codec.internal.Internal;
 
 /**
  * CPU kernels: weights stay mapped, programs are interpreted operation by operation over one thread pool, which this
@@ -20,44 +19,20 @@ public final class HostKernels implements Kernels {
     private final String name;
     private final HostOperations operations;
     private final ComputePool pool;
-    private final boolean hasInt8Cache;
 
     public HostKernels(String name, HostOperations operations, int threads) {
-        this(name, operations, new ComputePool(threads), false);
+        this(name, operations, new ComputePool(threads));
     }
 
-    private HostKernels(String name, HostOperations operations, ComputePool pool, boolean hasInt8Cache) {
+    private HostKernels(String name, HostOperations operations, ComputePool pool) {
         this.name = name;
         this.operations = operations;
         this.pool = pool;
-        this.hasInt8Cache = hasInt8Cache;
     }
 
     /** The same kernels without threads of their own. */
     public HostKernels runBy(PieceRunner runner) {
-        return new HostKernels(name, operations, new ComputePool(1, runner), hasInt8Cache);
-    }
-
-    /**
-     * They share their threads with these.
-     *
-     * @hidden
-     */
-    @Internal
-    @Override
-    public Kernels withInt8Cache() {
-        return new HostKernels(name, operations, pool, true);
-    }
-
-    /**
-     * Whether {@link #withInt8Cache} made them.
-     *
-     * @hidden
-     */
-    @Internal
-    @Override
-    public boolean hasInt8Cache() {
-        return hasInt8Cache;
+        return new HostKernels(name, operations, new ComputePool(1, runner));
     }
 
     @Override

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageProgram;
@@ -20,6 +21,7 @@ import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.internal.Internal;
 
@@ -97,6 +99,16 @@ public final class Architectures {
         return StageMemory.of(header, layout(header).in(format), range, format.type());
     }
 
+    /**
+     * As {@link CacheSetting#prefersInt8}. Embeddings are stored and compared later, so their models keep their bits.
+     *
+     * @hidden
+     */
+    @Internal
+    public static boolean prefersInt8(Gguf header) {
+        return pooling(header) == null && CacheSetting.prefersInt8(LayerWeights.kind(header), layout(header));
+    }
+
     /** An encoder keeps keys and values for one batch only, so rounding them would cost accuracy and save little. */
     private static CacheFormat cacheFormat(Gguf header, CacheFormat wanted) {
         return of(header).isEncoder() ? CacheFormat.F32 : wanted;
@@ -145,6 +157,6 @@ public final class Architectures {
                         source, layout, StageSettings.of(settings.kernels(), contextLength, format))
                 .of(range, weights);
         CompiledStage compiled = settings.kernels().compile(program.withCacheFormat(format));
-        return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras);
+        return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras, format);
     }
 }

@@ -76,7 +76,8 @@ record StageExtras(TensorSource source, ModelLayout layout, StageSettings settin
                     new StageMemory(0, program.cache().bytesPerPosition()),
                     source,
                     null,
-                    Stage.Extras.NONE);
+                    Stage.Extras.NONE,
+                    settings.cacheFormat());
         } catch (IllegalArgumentException noRoom) {
             LOG.log(System.Logger.Level.WARNING, withoutDraft(noRoom.getMessage()));
             return null;

@@ -13,6 +13,7 @@ import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.model.Stage;
+import shoal.codec.command.Abilities;
 import shoal.codec.command.Command;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.Addresses;
@@ -41,6 +42,9 @@ import shoal.verticles.store.StoredFile;
 /** A machine's kernels, and the verticles that compute with them. They can be replaced while the rest of the machine runs. It blocks. */
 final class ComputePart {
     private static final Logger LOG = LoggerFactory.getLogger(Machine.class);
+
+    /** They are named in an envelope, whose size is bounded. */
+    private static final int MOST_MODELS_WITH_PREFIXES = 64;
 
     private final Machine machine;
     private final Machine.Probes probes;
@@ -156,10 +160,24 @@ final class ComputePart {
                 host.kernelsName(),
                 host.devices(),
                 host.speedMeter()::speeds,
-                host.architectures(),
+                () -> abilities(host),
                 host::paging,
                 profile.compute().sparesBattery() ? new Battery()::isDischarging : () -> false,
                 inUse));
+    }
+
+    /** It reads the folders of prefixes, since commands add files there. */
+    private List<String> abilities(StageHost host) {
+        var all = new ArrayList<>(host.architectures());
+        try {
+            caches.store().modelsInF16().stream()
+                    .map(Abilities::f16Prefixes)
+                    .limit(MOST_MODELS_WITH_PREFIXES)
+                    .forEach(all::add);
+        } catch (IOException unreadable) {
+            LOG.debug("no prefix can serve: {}", unreadable.toString());
+        }
+        return all;
     }
 
     /**

@@ -175,7 +175,7 @@ final class MachineVerticles {
                 "none",
                 List.of(),
                 List::of,
-                List.of(),
+                List::of,
                 () -> null,
                 () -> false,
                 () -> false);

@@ -43,7 +43,7 @@ public final class OwnCoordinators {
     /** That of the coordinator's role. */
     void start(Profile profile) throws IOException {
         start(
-                new Coordination(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of),
+                new Coordination(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of, () -> false),
                 new ResidencyEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
                 runner -> process.bus()
                         .tell(
@@ -64,7 +64,14 @@ public final class OwnCoordinators {
         CommandBus bus = process.bus().ofCoordinator(isFirst ? 0 : ++indexes);
         var coordinator = new CoordinatorVerticle(environment, quic, bus, wish.profile(), wish.withOwnTemplate())
                 .tracedBy(tracer)
-                .inMachine(wish.origin(), wish.generators(), task, wish.warmsUp(), listener, groups);
+                .inMachine(
+                        wish.origin(),
+                        wish.generators(),
+                        wish.hasOlderMembers(),
+                        task,
+                        wish.warmsUp(),
+                        listener,
+                        groups);
         List<String> deployments = List.of(
                 process.deploy(new Sleepers(quic, bus, wish.profile().cluster().name())),
                 process.deploy(quic.beside(coordinator)));

@@ -2,7 +2,6 @@ package shoal.verticles.machine;
 
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -11,7 +10,6 @@ import java.util.Objects;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.models.ModelFacts;
@@ -20,9 +18,9 @@ import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.coordinator.model.CacheChoice;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.model.ModelFinder;
 import shoal.verticles.coordinator.nodes.Commands;
@@ -34,14 +32,12 @@ import shoal.verticles.peer.Peers;
 
 /** Answers {@link Addresses#FORECAST} by planning as the model's coordinator will, without starting one. One event loop. */
 final class ForecastVerticle extends VerticleBase {
-    /** A machine that takes longer is planned without. */
-    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
-
     private final Peers peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final LoadingVerticle.Coordinations coordinations;
     private final Commands commands;
+    private final MemberNodes members;
 
     /** By the models' digests, so that each header is read once. */
     private final Map<String, Future<ModelNeeds>> needs = new HashMap<>();
@@ -52,6 +48,7 @@ final class ForecastVerticle extends VerticleBase {
         this.book = book;
         this.coordinations = coordinations;
         commands = new Commands(bus, peers.nodeId());
+        members = new MemberNodes(book, commands);
     }
 
     @Override
@@ -76,7 +73,7 @@ final class ForecastVerticle extends VerticleBase {
         if (listed == null) {
             return Future.succeededFuture(Map.of());
         }
-        Future<List<Result.Capabilities>> nodes = nodes();
+        Future<List<Result.Capabilities>> nodes = members.ask();
         return coordination(listed)
                 .compose(wish -> find(wish).compose(model -> nodes.compose(all -> place(wish, model, all))));
     }
@@ -108,30 +105,23 @@ final class ForecastVerticle extends VerticleBase {
             return needs.computeIfAbsent(
                             facts.digest(),
                             _ -> find(wish)
-                                    .map(model -> new ModelNeeds(
-                                            model.finestParts(),
-                                            new Placer(vertx, peers, bus, commands, wish.profile(), () -> 0)
-                                                    .parts(model)
-                                                    .cuts(),
-                                            false,
-                                            0,
-                                            GgmlType.F32)))
+                                    .compose(model -> members.ask()
+                                            .map(all -> new ModelNeeds(
+                                                    model.finestParts(),
+                                                    placer(wish, model, all)
+                                                            .parts(model)
+                                                            .cuts(),
+                                                    false,
+                                                    0,
+                                                    GgmlType.F32))))
                     .compose(model -> vertx.executeBlocking(() -> model.longestContext(memory, most), false));
         });
     }
 
-    /** Those that have answered. */
-    private Future<List<Result.Capabilities>> nodes() {
-        List<Future<Result.Capabilities>> asked = book.roster().members().stream()
-                .filter(member -> member.right().includes(Right.COMPUTE))
-                .map(member -> commands.ask(
-                        member.id(), new Command.GetCapabilities(), Result.Capabilities.class, ASK_TIMEOUT))
-                .toList();
-        return Future.join(asked)
-                .transform(_ -> Future.succeededFuture(asked.stream()
-                        .filter(Future::succeeded)
-                        .map(Future::result)
-                        .toList()));
+    private Placer placer(Coordination wish, Model model, List<Result.Capabilities> nodes) {
+        CacheChoice cache = members.cacheChoice(wish.profile().compute().cache(), nodes);
+        cache.review(model);
+        return new Placer(vertx, peers, bus, commands, wish.profile(), cache, () -> 0);
     }
 
     private Future<Map<NodeId, List<LayerRange>>> place(Coordination wish, Model model, List<Result.Capabilities> all) {
@@ -143,7 +133,7 @@ final class ForecastVerticle extends VerticleBase {
         }
         List<Result.Capabilities> able =
                 all.stream().filter(node -> model.needs().unfit(node).isEmpty()).toList();
-        var placer = new Placer(vertx, peers, bus, commands, wish.profile(), () -> 0);
+        Placer placer = placer(wish, model, all);
         int sequences = Objects.requireNonNullElse(wish.profile().coordinator().placedForOrNull(), 1);
         return placer.plan(model, able, sequences, false, false)
                 // Other models make room when it is asked for.

@@ -12,6 +12,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.InvitationCode;
@@ -22,6 +23,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.coordinator.nodes.Commands;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.install.ProgramDesk;
 import shoal.verticles.launcher.Machine;
@@ -98,6 +100,8 @@ final class OrderDesk extends VerticleBase {
             case Order.Started() -> Future.fromCompletionStage(started, context).map(new Reply.Done());
             case Order.Capacities(List<String> types) -> survey.all(types);
             case Order.Header(String model) -> header(model).map(Reply.Header::new);
+            case Order.KvCache(String model) ->
+                int8Obstacle(Hash256.parse(model)).map(Reply.KvCache::new);
             case Order.Invite invite -> vertx.executeBlocking(() -> invite(invite));
             case Order.OfferProgram(String invitation) -> programs.offer(invitation);
             case Order.Programs() -> programs.ofAdministrators();
@@ -154,6 +158,13 @@ final class OrderDesk extends VerticleBase {
             return new Reply.Setting(false, null);
         }
         return new Reply.Setting(true, null);
+    }
+
+    private Future<String> int8Obstacle(Hash256 model) {
+        var members =
+                new MemberNodes(book, new Commands(node.bus(), node.peers().nodeId()));
+        return members.ask()
+                .map(all -> members.cacheChoice(CacheSetting.DEFAULT, all).obstacle(model));
     }
 
     /** Where a file with the model's header lies; empty if no machine has sent it in time. */

@@ -269,7 +269,8 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                         .limit(1)
                         .allMatch(first -> first.file().equals(model.file())),
                 model.kept(),
-                book.models()::generators);
+                book.models()::generators,
+                book::hasOlderNodes);
     }
 
     private void follow(CommandBus bus) {

@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
@@ -144,7 +145,19 @@ final class EarlierVersionIT {
                             "--set=compute.givesWay=false")
                     .awaitLine("ready on ");
             try (var api = new Streams(Computer.api(desk.machine()), 100)) {
-                List<String> expected = api.begin(4).texts();
+                String prompt = "Once upon a time number 0";
+                Run alone = testbed.on("alone")
+                        .launch(EarlierVersion.FIFTH.command(
+                                "generate",
+                                "--model=" + Checkout.MODEL,
+                                "--prompt=" + prompt,
+                                "--tokens=20",
+                                "--temperature=0",
+                                "--logprobs=1",
+                                "--json"));
+                assertEquals(0, alone.awaitExit(), alone::said);
+                List<Float> itsBits = Streams.logprobs(alone.json());
+                assertNotEquals(itsBits, Streams.logprobs(desk, prompt, 20), "the desk alone has an int8 cache");
                 testbed.on("old")
                         .launch(EarlierVersion.FIFTH.command(
                                 "join",
@@ -153,7 +166,9 @@ final class EarlierVersionIT {
                                 "--listen-addr=127.0.0.1",
                                 "--set=compute.threads=1",
                                 "--set=compute.givesWay=false"));
-                desk.awaitLog("stands by for layers");
+                desk.awaitLog("stands by for layers").awaitLog("the KV cache is f16 from now on");
+                assertEquals(itsBits, Streams.logprobs(desk, prompt, 20));
+                List<String> expected = api.begin(4).texts();
                 // Each pipeline has a stage 0, and a canary has fewer than a hundred tokens.
                 var atWork = Pattern.compile("(?m)^shoal_stage_tokens_total.*stage=\"0\".* \\d{3,}$");
                 for (int rush = 0;

@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
@@ -66,7 +68,48 @@ final class PrefixIT {
         assertEquals("", run("user", "prefix", "ls", "--json").out().strip());
     }
 
+    /** Shoal 0.5 and earlier made their prefixes with F16. */
+    @Test
+    void aPrefixInF16KeepsItsModelAtF16UntilItIsRemoved() throws IOException {
+        Path text = Files.writeString(directory.resolve("text"), TEXT);
+        JsonNode usual = generate();
+        JsonNode floats = generate("--cache-type=f16");
+        assertNotEquals(usual.get("logprobs"), floats.get("logprobs"));
+        JsonNode made = run("author", "prefix", "make", MODEL, "--text-file=" + text, "--cache-type=f16", "--json")
+                .json();
+        run(
+                "user",
+                "prefix",
+                "add",
+                MODEL,
+                directory.resolve("author").resolve(made.get("file").asString()).toString());
+
+        JsonNode kept = generate();
+        assertEquals(made.get("tokens"), kept.get("cached_tokens"));
+        assertEquals(floats.get("logprobs"), kept.get("logprobs"));
+        Computer machine = testbed.on("user").up(MODEL).awaitLine("ready on ");
+        assertEquals(Streams.logprobs(floats), Streams.logprobs(machine, TEXT + "One day", 6));
+        Path other = Files.writeString(directory.resolve("other"), "And then. " + TEXT);
+        JsonNode second = run("user", "prefix", "make", MODEL, "--text-file=" + other, "--json")
+                .json();
+        assertEquals("f16", second.get("cache_type").asString());
+
+        run("user", "prefix", "rm", made.get("name").asString());
+        run("user", "prefix", "rm", second.get("name").asString());
+        assertEquals(usual.get("logprobs"), generate().get("logprobs"));
+        assertEquals(
+                "int8",
+                run("user", "prefix", "make", MODEL, "--text-file=" + text, "--json")
+                        .json()
+                        .get("cache_type")
+                        .asString());
+    }
+
     private JsonNode generate() {
+        return generate("--cache-type=auto");
+    }
+
+    private JsonNode generate(String cache) {
         return run(
                         "user",
                         "generate",
@@ -80,6 +123,7 @@ final class PrefixIT {
                         "0",
                         "--logprobs",
                         "2",
+                        cache,
                         "--json")
                 .json();
     }

@@ -28,14 +28,14 @@ final class SpareMirrorStoryTest {
 
     @Test
     void theSpareGoesOnFromItsDiskAndItsBackup() throws Exception {
-        play("llama-tiny", 1536, 0);
+        play("llama-tiny", 864, 0);
     }
 
     @Test
     @Tag("deep")
     @Tag("agent")
     void soDoesOneWithRecurrentLayers() throws Exception {
-        play("qwen35-tiny", 512, 125_952);
+        play("qwen35-tiny", 288, 125_952);
     }
 
     private static JsonNode ask(Computer machine) {

@@ -13,6 +13,7 @@ import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -367,5 +368,25 @@ final class Streams implements AutoCloseable {
                 .filter(line -> line.startsWith(name))
                 .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
                 .sum();
+    }
+
+    /** Those of a greedy completion. They tell two computations apart where the tokens are the same. */
+    static List<Float> logprobs(Computer machine, String prompt, int tokens) {
+        String request = JSON.writeValueAsString(
+                Map.of("prompt", prompt, "max_tokens", tokens, "temperature", 0, "logprobs", 1));
+        return JSON.readTree(machine.request("POST", "/v1/completions", request).body())
+                .requiredAt("/choices/0/logprobs/token_logprobs")
+                .valueStream()
+                .map(each -> (float) each.asDouble())
+                .toList();
+    }
+
+    /** The same from what {@code shoal generate --logprobs --json} has printed. */
+    static List<Float> logprobs(JsonNode generated) {
+        return generated
+                .required("logprobs")
+                .valueStream()
+                .map(each -> (float) each.required("logprob").asDouble())
+                .toList();
     }
 }

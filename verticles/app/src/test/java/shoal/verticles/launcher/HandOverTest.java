@@ -7,7 +7,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
@@ -39,13 +38,12 @@ class HandOverTest {
 
     /** So hot a sampling takes another token at the least change of the logits. */
     @Test
-    void anInt8CacheGivesTheTokensOfOneProcessThroughALoss() throws Exception {
+    void theDefaultCacheGivesTheTokensOfOneProcessThroughALoss() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
-            swarm.cache = CacheFormat.INT8;
-            swarm.start(Role.NODE, "first", "compute.cache=int8");
-            swarm.start(Role.COORDINATOR, "coordinator", "compute.cache=int8");
+            swarm.start(Role.NODE, "first");
+            swarm.start(Role.COORDINATOR, "coordinator");
             swarm.awaitReady("first");
-            swarm.node("far", 25, "compute.cache=int8");
+            swarm.node("far", 25);
             swarm.log.awaitLine(swarm.id("far").toShortHex() + " stands by for layers 0-7");
             swarm.assertAnswers(240, new Sampling(2f, 0, 1, 0, 42), () -> swarm.end("first"));
             assertTrue(swarm.received.get("far").stream().anyMatch(frame -> frame instanceof Frame.TokenBatch));

@@ -190,7 +190,7 @@ class KeptPrefixSwarmTest {
         try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
-                var generator = LocalGenerator.open(file, StageSettings.of(kernels, 2 * KEPT, CacheFormat.F16))) {
+                var generator = LocalGenerator.open(file, StageSettings.of(kernels, 2 * KEPT, CacheFormat.INT8))) {
             var request = GenerationRequest.of(
                     PROMPT.stream().mapToInt(Integer::intValue).toArray(), 4, Sampling.GREEDY);
             var expected = new ArrayList<LocalGenerator.Token>();
@@ -198,12 +198,12 @@ class KeptPrefixSwarmTest {
             for (Hash256 root :
                     List.of(new FileHasher(BlockHasher.plain()).hash(model).piecesRoot(), Hash256.ZERO)) {
                 var outcomes = new ArrayList<RemotePrefill.Outcome>();
-                var kind = new StateKind(root, StageHost.orderOf(kernels), "f16");
+                var kind = new StateKind(root, StageHost.orderOf(kernels), "int8");
                 generator.takePromptsFrom(new RemotePrefill(
                                 () -> client.connect(rendezvous),
                                 generator.onlyStage(),
                                 () -> kind,
-                                CacheFormat.F16,
+                                CacheFormat.INT8,
                                 outcomes::add)
                         .assuming(Duration.ofSeconds(1)));
                 var heard = new ArrayList<LocalGenerator.Token>();

@@ -75,7 +75,7 @@ final class SmallSwarm implements AutoCloseable {
     volatile UnaryOperator<Frame> onSend = UnaryOperator.identity();
 
     /** The cache of the one process that {@link #assertAnswers} compares with. */
-    CacheFormat cache = CacheFormat.F16;
+    CacheFormat cache = CacheFormat.INT8;
 
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
 

@@ -25,6 +25,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertShare;
@@ -306,7 +307,8 @@ public sealed interface Local {
             @Nullable List<ByteRange> here,
             @Nullable Coming coming,
             Overlays overlays,
-            List<Path> overlayFiles)
+            List<Path> overlayFiles,
+            boolean int8Cache)
             implements Local {
         public OpenStage {
             if (overlayFiles.size() != overlays.all().size()) {
@@ -323,12 +325,18 @@ public sealed interface Local {
                 @Nullable Integer shardId,
                 @Nullable List<ByteRange> here,
                 @Nullable Coming coming) {
-            this(file, piecesRoot, infoHash, layers, shardId, here, coming, Overlays.NONE, List.of());
+            this(file, piecesRoot, infoHash, layers, shardId, here, coming, Overlays.NONE, List.of(), false);
         }
 
         /** @param files where these overlays lie */
         public OpenStage with(Overlays others, List<Path> files) {
-            return new OpenStage(file, piecesRoot, infoHash, layers, shardId, here, coming, others, files);
+            return new OpenStage(file, piecesRoot, infoHash, layers, shardId, here, coming, others, files, int8Cache);
+        }
+
+        /** As {@link WithCache#int8}. */
+        public OpenStage withInt8Cache(boolean int8) {
+            return new OpenStage(
+                    file, piecesRoot, infoHash, layers, shardId, here, coming, overlays, overlayFiles, int8);
         }
 
         /** Tasks name the stage by this, or by {@link #stageInfoHash}. */
@@ -1173,4 +1181,7 @@ public sealed interface Local {
             long tokensOut,
             @Nullable Hash256 hashOut,
             String trouble) {}
+
+    /** @param int8 whether the command's sender asks for an int8 KV cache, which counts where compute.cache is auto */
+    record WithCache<C extends Command>(C command, boolean int8) implements Local {}
 }

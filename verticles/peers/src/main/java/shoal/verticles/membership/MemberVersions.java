@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
@@ -24,6 +25,7 @@ public final class MemberVersions {
     private static final String SECOND = "0.2";
 
     private static final String THIRD = "0.3";
+    private static final Pattern BEFORE_SIXTH = Pattern.compile("0\\.[1-5]\\b");
     private static final int MAX_CHARACTERS = 20;
 
     private final SwarmFolder folder;
@@ -52,6 +54,10 @@ public final class MemberVersions {
     /** Whether it is known to follow administrators. */
     public boolean isCurrent(NodeId machine) {
         return !List.of("", SECOND, THIRD).contains(of(machine));
+    }
+
+    boolean isBeforeSixth(NodeId machine) {
+        return BEFORE_SIXTH.matcher(of(machine)).lookingAt();
     }
 
     /** It blocks if the version is news. */

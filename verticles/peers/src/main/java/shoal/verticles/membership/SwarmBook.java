@@ -242,6 +242,14 @@ public final class SwarmBook {
                 .toList();
     }
 
+    /** Whether a member that computes ran 0.5 or earlier when it was last met. */
+    public boolean hasOlderNodes() {
+        return roster().members().stream()
+                .anyMatch(member -> member.right().includes(Right.COMPUTE)
+                        && !member.id().equals(machine())
+                        && versions.isBeforeSixth(member.id()));
+    }
+
     /** This machine's name in the roster. */
     public String name() {
         return roster().member(machine()).map(Member::name).orElse(machine().toShortHex());

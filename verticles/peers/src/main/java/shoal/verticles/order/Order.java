@@ -28,6 +28,9 @@ public sealed interface Order<R extends Reply> {
     /** Fetches the header of a listed model from the other machines. */
     record Header(String model) implements Order<Reply.Header> {}
 
+    /** Asks whether the swarm's machines allow the model with this pieces root an int8 KV cache. */
+    record KvCache(String model) implements Order<Reply.KvCache> {}
+
     /** @param mayCoordinate counts as true if it is missing */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     record Invite(

@@ -87,6 +87,9 @@ public sealed interface Reply {
     /** @param absent the names of members that compute, but have not answered */
     record Capacities(List<Capacity> machines, List<String> absent) implements Reply {}
 
+    /** @param obstacle why the cache cannot be int8; empty if it can */
+    record KvCache(String obstacle) implements Reply {}
+
     /**
      * What one member can give. The machine that has asked adds the round trip and the name.
      *

@@ -53,6 +53,7 @@ public final class CommandVerticle extends VerticleBase {
      * What this process may use, and with which kernels it computes; a role that computes nothing has none.
      *
      * @param name of the machine in its swarm's roster; empty without one
+     * @param architectures it may block
      */
     public record Offer(
             String name,
@@ -60,7 +61,7 @@ public final class CommandVerticle extends VerticleBase {
             String kernels,
             List<Result.ComputeDevice> devices,
             Supplier<List<Result.Speed>> speeds,
-            List<String> architectures,
+            Supplier<List<String>> architectures,
             Supplier<Result.@Nullable Paging> paging,
             BooleanSupplier onBattery,
             BooleanSupplier inUse) {}
@@ -99,7 +100,7 @@ public final class CommandVerticle extends VerticleBase {
         }
         String name = request.command().name();
         return Future.fromCompletionStage(offer.get(), context)
-                .compose(now -> carryOut(request.command(), now))
+                .compose(now -> carryOut(request.command(), text, now))
                 .map(result -> (Envelope) new Envelope.Success(name, request.requestId(), result))
                 .otherwise(failure -> new Envelope.Failure(
                         name, request.requestId(), explain(name, failure), CommandException.codeOf(failure)))
@@ -114,7 +115,7 @@ public final class CommandVerticle extends VerticleBase {
         return failure.getMessage() == null ? failure.getClass().getSimpleName() : failure.getMessage();
     }
 
-    private Future<? extends Result> carryOut(Command command, Offer now) {
+    private Future<? extends Result> carryOut(Command command, String text, Offer now) {
         return switch (command) {
             case Command.ListFiles() -> vertx.executeBlocking(this::files);
             case Command.GetCapabilities() ->
@@ -136,10 +137,11 @@ public final class CommandVerticle extends VerticleBase {
             case Command.Trace trace -> bus.ask(Addresses.TRACE, trace);
             case Command.LoadShard load -> {
                 bus.tell(Addresses.LOADING, load);
-                yield bus.ask(Addresses.LOAD_SHARD, load);
+                yield bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
             }
             case Command.UnloadShard unload -> bus.ask(Addresses.UNLOAD_SHARD, unload);
-            case Command.ExecuteTask task -> bus.ask(Addresses.EXECUTE_TASK, task);
+            case Command.ExecuteTask task ->
+                bus.ask(Addresses.EXECUTE_TASK, new Local.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
             case Command.StandBy stand -> bus.ask(Addresses.STAND_BY, stand);
             case Command.ShareExperts order -> bus.ask(Addresses.SHARE_EXPERTS, order);
             case Command.Generate generate -> bus.ask(Addresses.GENERATE, generate);
@@ -214,7 +216,7 @@ public final class CommandVerticle extends VerticleBase {
                 machine.speeds().get(),
                 Set.of(ActivationType.values()),
                 true,
-                machine.architectures(),
+                machine.architectures().get(),
                 machine.name(),
                 links,
                 machine.paging().get(),

@@ -6,6 +6,7 @@ import io.vertx.core.VerticleBase;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,7 @@ import shoal.verticles.coordinator.groups.GroupOrders;
 import shoal.verticles.coordinator.groups.GroupStates;
 import shoal.verticles.coordinator.images.Images;
 import shoal.verticles.coordinator.images.ProjectorFinder;
+import shoal.verticles.coordinator.model.CacheChoice;
 import shoal.verticles.coordinator.model.DraftModel;
 import shoal.verticles.coordinator.model.DraftThread;
 import shoal.verticles.coordinator.model.Model;
@@ -78,6 +80,8 @@ public final class CoordinatorVerticle extends VerticleBase {
     private Tracer tracer = Tracer.OFF;
     private ModelOrigin origin;
     private Supplier<List<Frame.FileEntry>> generators;
+    private BooleanSupplier hasOlderMembers;
+    private CacheReviews cache;
     private ResidencyEffect.Start task;
     private Consumer<Runner> listener;
     private GroupOrders orders = new GroupOrders();
@@ -119,6 +123,7 @@ public final class CoordinatorVerticle extends VerticleBase {
      * Call it before the verticle is deployed.
      *
      * @param others the swarm's models that generate text, among which one may draft
+     * @param olderMembers as for {@link CacheChoice}
      * @param hasTime to warm up, since no request waits yet
      * @param reports is told how this coordinator is, at each change
      * @param shared by the machine's coordinators
@@ -126,12 +131,14 @@ public final class CoordinatorVerticle extends VerticleBase {
     public CoordinatorVerticle inMachine(
             ModelOrigin known,
             Supplier<List<Frame.FileEntry>> others,
+            BooleanSupplier olderMembers,
             ResidencyEffect.Start given,
             boolean hasTime,
             Consumer<Runner> reports,
             GroupOrders shared) {
         origin = known;
         generators = others;
+        hasOlderMembers = olderMembers;
         task = given;
         warmsUp = hasTime;
         listener = reports;
@@ -141,11 +148,14 @@ public final class CoordinatorVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        var commands = new Commands(bus, endpoint.nodeId());
         driver = new CoordinatorDriver(vertx);
+        cache = new CacheReviews(
+                new CacheChoice(profile.compute().cache(), hasOlderMembers), driver, () -> loading.rejoin());
+        cache.watchCoordinators(endpoint, profile.cluster().name());
+        var commands = new Commands(bus, endpoint.nodeId(), cache.choice::isInt8);
         finder = new ModelFinder(vertx, endpoint, bus, profile, preset, origin);
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile, origin);
-        upkeep = new ReconcilerDriver(endpoint, bus, profile, commands, finder, orders, driver);
+        upkeep = new ReconcilerDriver(endpoint, bus, profile, commands, finder, orders, cache, driver);
         journal = new JournalStreams(endpoint, bus, profile, preset, driver);
         stages = new StageStreams(endpoint, commands, driver);
         var prediction = new ExpertPrediction(vertx, profile, driver, stages);
@@ -265,7 +275,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 upkeep.members(),
                 upkeep.audits().trust(),
                 drafts,
-                new Readers(model, profile),
+                new Readers(model, profile, cache.choice),
                 upkeep.prefixes(),
                 upkeep::longestContext);
         var siblings = new SiblingFinder(vertx, bus, profile.compute(), model, drafts);
@@ -276,6 +286,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         loading.found();
         driver.feed(new Succession.Input.Begin(task.leads()));
         vertx.setPeriodic(1000, _ -> {
+            cache.review();
             upkeep.reviewContext();
             loading.report();
             if (wantsSibling) {
@@ -303,6 +314,10 @@ public final class CoordinatorVerticle extends VerticleBase {
             case EngineEffect.Replicate(NodeId follower, Frame frame) -> journal.replicate(follower, frame);
             case EngineEffect.DropFollower(NodeId follower) -> journal.drop(follower);
             case EngineEffect.Slow(NodeId node) -> upkeep.slow(node);
+            case EngineEffect.Join join -> {
+                cache.stagesJoin();
+                engine.carryOut(join);
+            }
             case EngineEffect other -> engine.carryOut(other);
             case CoordinatorEffect.Placement(UpkeepEffect wish) -> upkeep.carryOut(wish);
             case CoordinatorEffect.Look() -> journal.look();

@@ -141,7 +141,14 @@ final class LoadReporter {
 
     /** This machine's stages make new offers once no answer runs. */
     void roomChanged() {
-        if (!ended && offered.containsKey(peers.nodeId())) {
+        if (offered.containsKey(peers.nodeId())) {
+            rejoin();
+        }
+    }
+
+    /** All stages get their tasks anew once no answer runs. */
+    void rejoin() {
+        if (!ended) {
             driver.feed(new UpkeepInput.Room(lean, true));
         }
     }

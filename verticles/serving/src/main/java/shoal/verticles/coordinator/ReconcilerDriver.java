@@ -80,6 +80,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     private final Placer placing;
     private final ExpertOrders expertOrders;
     private final Groups groups;
+    private final CacheReviews cache;
     private boolean fitsAlone;
 
     ReconcilerDriver(
@@ -89,14 +90,22 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
             Commands commands,
             ModelFinder finder,
             GroupOrders orders,
+            CacheReviews cache,
             CoordinatorDriver driver) {
         this.vertx = endpoint.vertx();
         this.endpoint = endpoint;
         this.bus = bus;
         this.commands = commands;
         this.driver = driver;
+        this.cache = cache;
         placing = new Placer(
-                vertx, endpoint, bus, commands, profile, () -> driver.state() == null ? 0 : state().neededContext());
+                vertx,
+                endpoint,
+                bus,
+                commands,
+                profile,
+                cache.choice,
+                () -> driver.state() == null ? 0 : state().neededContext());
         expertOrders = new ExpertOrders(commands, profile);
         watch = new Heartbeats(vertx, endpoint, this::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
@@ -154,6 +163,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     /** The coordinator has begun, and has heard of no node yet. */
     void found(Model known) {
         members.require(known.needs());
+        cache.review();
         feed(new UpkeepInput.Found(placing.parts(known), known.shardRanges()));
         members.ids().forEach(this::joined);
     }
@@ -281,6 +291,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
         expertOrders.forget(node);
         Result.Capabilities known = members.get(node);
         if (known != null && !watch.isLost(node)) {
+            cache.heard(known);
             feed(new UpkeepInput.Came(member(known)));
             groups.review();
             if (watch.availability(node) != Availability.WORKING) {
@@ -292,6 +303,9 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     @Override
     public void described(NodeId node) {
         Result.Capabilities known = members.get(node);
+        if (known != null) {
+            cache.heard(known);
+        }
         feed(known == null ? new UpkeepInput.Silent(node) : new UpkeepInput.Described(member(known)));
     }
 
@@ -466,7 +480,10 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     }
 
     private Future<UpkeepInput> improve(UpkeepEffect.Improve wish) {
-        return placing.improve(known(), members.working(), wish.way(), wish.sequences())
+        List<Result.Capabilities> nodes = members.working().stream()
+                .filter(node -> wish.way().runsOn(node.node()) || !cache.choice.mustWait(node))
+                .toList();
+        return placing.improve(known(), nodes, wish.way(), wish.sequences())
                 .compose(found -> shareExperts(
                                 found.better() == null
                                         ? wish.way().nodes()

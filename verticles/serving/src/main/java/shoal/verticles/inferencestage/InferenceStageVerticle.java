@@ -70,8 +70,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private final Profile profile;
     private final StageHost host;
     private final Map<Key, Member> members = new HashMap<>();
-    /** Each future completes when those layers can take work. */
-    private final Map<Coming, Future<?>> coming = new HashMap<>();
+    private final Map<Coming, Opening> coming = new HashMap<>();
 
     private final Set<FrameStream> inputs = new HashSet<>();
     private final Terms terms = new Terms();
@@ -89,6 +88,9 @@ public final class InferenceStageVerticle extends VerticleBase {
                     && task.layers().equals(layers);
         }
     }
+
+    /** @param usable completes when the first layers can take work */
+    private record Opening(Future<?> usable, Future<?> whole) {}
 
     /** A place in a pipeline. */
     private record Key(long pipeline, int stage) {}
@@ -219,11 +221,12 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
         var shard = new Coming(wish.stageRoot(), wish.stageInfoHash(), wish.layers());
         Promise<Void> usable = early.usable;
-        coming.put(shard, usable.future());
+        var opening = new Opening(usable.future(), opened.future());
+        coming.put(shard, opening);
         return opened.future()
                 .onSuccess(_ -> usable.tryComplete())
                 .onFailure(usable::tryFail)
-                .onComplete(_ -> coming.remove(shard, usable.future()));
+                .onComplete(_ -> coming.remove(shard, opening));
     }
 
     /** What waits for a stage's layers goes on as they come. */
@@ -290,16 +293,20 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
     }
 
+    private Predicate<Member> uses(@Nullable Stage stage) {
+        return member -> host.sections().wholeOf(member.stage().stage()) == stage;
+    }
+
     private void dropUsersOf(@Nullable Stage stage, String why) {
-        Predicate<Member> uses =
-                member -> host.sections().wholeOf(member.stage().stage()) == stage;
+        Predicate<Member> uses = uses(stage);
         members.values().stream().filter(uses).forEach(member -> lost(member, why));
         dropIf(uses);
     }
 
     // ------------------------------------------------------------------------------------------- set-up
 
-    private Future<Result.TaskAccepted> executeTask(Command.ExecuteTask task) {
+    private Future<Result.TaskAccepted> executeTask(Local.WithCache<Command.ExecuteTask> wish) {
+        Command.ExecuteTask task = wish.command();
         var key = new Key(task.pipeline(), task.stage());
         if (task.close()) {
             Member known = members.get(key);
@@ -319,12 +326,39 @@ public final class InferenceStageVerticle extends VerticleBase {
                     "this node is part of " + MAX_MEMBERS + " pipelines already; ask again when one has ended"));
         }
         if (task.section()) {
-            return compute.run(() -> Optional.ofNullable(host.openSection(task.infoHash(), task.layers())))
+            return switchCache(wish)
+                    .compose(_ ->
+                            compute.run(() -> Optional.ofNullable(host.openSection(task.infoHash(), task.layers()))))
                     .compose(section -> section.map(stage -> joinSection(key, task, stage))
                             .orElse(Future.succeededFuture(Result.TaskAccepted.closed(task.pipeline(), task.stage()))));
         }
-        return stageOf(task)
+        return stageOf(wish)
+                // A stage is replaced only once all its layers are here.
+                .compose(stage -> host.hasCache(stage, wish.int8()) || !(comingFor(task) instanceof Opening load)
+                        ? Future.succeededFuture()
+                        : load.whole())
+                .compose(_ -> switchCache(wish))
+                .map(_ -> found(task))
                 .compose(stage -> StageOutputs.open(endpoint, task).compose(ways -> join(key, task, stage, ways)));
+    }
+
+    /** Gives all of the file's stages the KV cache that the task asks for. What they hold in another one is lost. */
+    private Future<?> switchCache(Local.WithCache<Command.ExecuteTask> wish) {
+        List<Stage> stale = host.withOtherCache(wish.command().infoHash(), wish.int8());
+        if (stale.isEmpty()) {
+            return Future.succeededFuture();
+        }
+        Runnable dropUsers =
+                () -> stale.forEach(stage -> dropUsersOf(stage, "a stage changes the type of its KV cache"));
+        dropUsers.run();
+        return compute.run(() -> {
+                    for (Stage stage : stale) {
+                        shelf.drop(stage);
+                        host.reopen(stage, wish.int8());
+                    }
+                    return null;
+                })
+                .onSuccess(_ -> dropUsers.run()); // An earlier task may have joined meanwhile.
     }
 
     private Future<Result.TaskAccepted> joinSection(Key key, Command.ExecuteTask task, Stage section) {
@@ -341,7 +375,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         if (task.section()
                 ? !host.isOpen(stage)
                 : host.find(task.infoHash(), task.layers())
-                        == null) { // The layers were dropped while the streams opened.
+                        != stage) { // The layers were dropped while the streams opened.
             ways.end();
             return Future.failedFuture(CommandException.notLoaded());
         }
@@ -360,8 +394,9 @@ public final class InferenceStageVerticle extends VerticleBase {
             known.ways().end();
         }
         PipelineStage runs = known != null ? known.stage() : pipelineStage(task, stage);
-        KvBackupSender copies =
-                known != null ? known.copies() : new KvBackupSender(vertx, endpoint, compute, runs, host.order());
+        KvBackupSender copies = known != null
+                ? known.copies()
+                : new KvBackupSender(vertx, endpoint, compute, runs, host.orderOf(stage));
         members.put(
                 key,
                 new Member(
@@ -381,7 +416,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                             true,
                             room.pages(),
                             fresh,
-                            host.order(),
+                            host.orderOf(stage),
                             0,
                             fresh ? shelf.held(task.pipeline(), stage, task::isCopiedStage) : Result.HeldCopies.NONE,
                             room.contextLength(),
@@ -419,21 +454,29 @@ public final class InferenceStageVerticle extends VerticleBase {
                 .paged(host.expertCache(stage), StagePaging.TIMEOUT_NANOS);
     }
 
-    private Future<Stage> stageOf(Command.ExecuteTask task) {
+    private Future<Stage> stageOf(Local.WithCache<Command.ExecuteTask> wish) {
+        Command.ExecuteTask task = wish.command();
         Stage known = host.find(task.infoHash(), task.layers());
         if (known != null) {
             return Future.succeededFuture(known);
         }
-        for (Map.Entry<Coming, Future<?>> load : coming.entrySet()) {
-            if (load.getKey().isMeant(task)) {
-                return load.getValue().map(_ -> found(task));
-            }
+        if (comingFor(task) instanceof Opening load) {
+            return load.usable().map(_ -> found(task));
         }
         if (!profile.torrent().autoLoad()) {
             return Future.failedFuture(CommandException.notLoaded());
         }
         var load = new Command.LoadShard(task.shardId(), null, task.layers(), task.infoHash());
-        return bus.ask(Addresses.LOAD_SHARD, load).map(_ -> found(task));
+        return bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(load, wish.int8()))
+                .map(_ -> found(task));
+    }
+
+    private @Nullable Opening comingFor(Command.ExecuteTask task) {
+        return coming.entrySet().stream()
+                .filter(load -> load.getKey().isMeant(task))
+                .map(Map.Entry::getValue)
+                .findFirst()
+                .orElse(null);
     }
 
     private Stage found(Command.ExecuteTask task) {
@@ -516,7 +559,8 @@ public final class InferenceStageVerticle extends VerticleBase {
     // -------------------------------------------------------------------------------------------- frames
 
     private void serve(FrameStream stream) {
-        var backups = new KvBackupReceiver(stream, host, compute, shelf);
+        var backups = new KvBackupReceiver(
+                stream, host, compute, shelf, stage -> members.values().stream().anyMatch(uses(stage)));
         var sliced = new SlicedFrames(stream, (frame, lease) -> serve(stream, backups, frame, lease));
         inputs.add(stream);
         stream.onEnd(() -> {

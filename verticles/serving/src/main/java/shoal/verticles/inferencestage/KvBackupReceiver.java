@@ -2,6 +2,7 @@ package shoal.verticles.inferencestage;
 
 import java.time.Duration;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Bounds;
@@ -10,6 +11,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.BackupSource;
 import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
@@ -23,10 +25,13 @@ final class KvBackupReceiver {
     private final StageHost host;
     private final ComputeThread compute;
     private final KvBackupStore store;
+    private final Predicate<Stage> isInUse;
     private final Consumer<KvMessage.Window> tell;
     private @Nullable BackupSource source;
 
-    KvBackupReceiver(FrameStream stream, StageHost host, ComputeThread compute, KvBackupStore store) {
+    KvBackupReceiver(
+            FrameStream stream, StageHost host, ComputeThread compute, KvBackupStore store, Predicate<Stage> isInUse) {
+        this.isInUse = isInUse;
         this.stream = stream;
         this.host = host;
         this.compute = compute;
@@ -70,21 +75,31 @@ final class KvBackupReceiver {
         }
     }
 
-    /** Backups from kernels that sum in another order are refused. */
+    /** Backups from kernels that sum in another order are refused. A spare gets no task, so its KV cache follows that of its stage here. */
     private void shelve(Hash256 shard, LayerRange layers, String order, Runnable done, Consumer<Stage> put) {
         Stage stage = host.find(shard, layers);
-        if (stage == null || !order.equals(host.order())) {
+        boolean int8 = Int8Order.isMarked(order);
+        boolean switches = stage != null
+                && !host.hasCache(stage, int8)
+                && Int8Order.unmarked(order).equals(host.order())
+                && stream.peer().isTrusted()
+                && !isInUse.test(stage);
+        if (stage == null || !switches && !order.equals(host.orderOf(stage))) {
             done.run();
             stream.refuse(
                     ErrorCode.UNSUPPORTED,
                     stage == null
                             ? "layers " + layers + " are not loaded here"
-                            : "numbers are added in the order " + host.order() + " here, not " + order);
+                            : "numbers are added in the order " + host.orderOf(stage) + " here, not " + order);
             return;
         }
         compute.run(() -> {
-                    if (host.isOpen(stage)) {
-                        put.accept(stage);
+                    if (switches && host.isOpen(stage)) {
+                        store.drop(stage);
+                        host.reopen(stage, int8);
+                    }
+                    if (host.findOpen(shard, layers) instanceof Stage now && order.equals(host.orderOf(now))) {
+                        put.accept(now);
                     }
                     return null;
                 })

@@ -35,7 +35,6 @@ public final class NodeMemory {
     /** A stage keeps room for a sequence of this length, as far as the memory allows. */
     private final int wantedContext;
 
-    private final CacheFormat cacheType;
     private final long memoryBytes;
 
     /** The part of that memory that is on GPUs, where no paged expert can lie. */
@@ -51,7 +50,6 @@ public final class NodeMemory {
     NodeMemory(Profile.Compute compute, long dedicatedBytes) {
         maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
         wantedContext = MemoryAccount.wantedContext(maxContext, compute.contextLength());
-        cacheType = CacheFormat.of(compute.cache());
         gpuBytes = compute.memoryBytes() == 0 ? dedicatedBytes : 0;
         memoryBytes = memoryBytes(compute) + gpuBytes;
         fillBytes = compute.memoryBytes() == 0 ? Profile.Compute.machineMemoryBytes() / 2 + gpuBytes : memoryBytes;
@@ -87,9 +85,9 @@ public final class NodeMemory {
         return wantedContext;
     }
 
-    /** With the context and the type of cache that this account reckons with. */
-    StageSettings settings(Kernels kernels) {
-        return StageSettings.of(kernels, maxContext, cacheType);
+    /** With the context that this account reckons with. */
+    StageSettings settings(Kernels kernels, CacheFormat cache) {
+        return StageSettings.of(kernels, maxContext, cache);
     }
 
     long draftBytes() {
@@ -132,9 +130,14 @@ public final class NodeMemory {
 
     /** Keeps what the layers need for them while they are opened. */
     synchronized Reserved reserve(
-            Gguf header, Local.OpenStage wish, ExpertRegistry mixture, List<Open> open, NodeExperts experts) {
+            Gguf header,
+            CacheFormat cache,
+            Local.OpenStage wish,
+            ExpertRegistry mixture,
+            List<Open> open,
+            NodeExperts experts) {
         LayerRange layers = wish.layers();
-        StageMemory needs = Architectures.memory(header, layers, cacheType);
+        StageMemory needs = Architectures.memory(header, layers, cache);
         int wanted = Math.min(wantedContext, Architectures.config(header).contextLength());
         int least = MemoryAccount.leastContext(wanted);
         // Another cut of the same layers maps the same bytes, and is dropped once this one computes.

@@ -19,12 +19,14 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
@@ -43,6 +45,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Provenance;
@@ -65,6 +68,7 @@ public final class StageHost implements AutoCloseable {
     private final String kernelsName;
     private final NodeDevices devices;
     private final String order;
+    private final CacheSetting cacheSetting;
     private final int threads;
     private final NodeMemory memory;
     private final SpeedMeter speedMeter;
@@ -167,6 +171,7 @@ public final class StageHost implements AutoCloseable {
                 () -> open,
                 this::requireSound);
         order = orderOf(kernels);
+        cacheSetting = CacheSetting.of(compute.cache());
         threads = settings.threads();
         memory = new NodeMemory(compute, devices.dedicatedBytes());
         // Beside a device whose answers are inexact anyway, the CPU can take the stages that page their experts.
@@ -175,7 +180,7 @@ public final class StageHost implements AutoCloseable {
                 compute,
                 new NodeExperts.Machine(
                         paging, orderOf(paging), machineMemoryBytes(), () -> memory.freeMainBytes(open)));
-        if (CacheFormat.of(compute.cache()).needsProcessor() && !kernels.readsWeightsInPlace()) {
+        if (cacheSetting.needsProcessor() && !CacheFormat.allowInt8(kernels)) {
             kernels.close();
             throw new ProfileException("compute.cache=" + compute.cache() + " needs the CPU, and " + kernelsName
                     + " is a device. Leave one of the two out.");
@@ -190,7 +195,7 @@ public final class StageHost implements AutoCloseable {
     private static @Nullable String provider(Profile.Compute compute) {
         String named = KernelSettings.providerFor(compute.kernels(), compute.device());
         boolean needsProcessor =
-                asksForPaging(compute) || CacheFormat.of(compute.cache()).needsProcessor();
+                asksForPaging(compute) || CacheSetting.of(compute.cache()).needsProcessor();
         return needsProcessor && named == null ? KernelSettings.CPU : named;
     }
 
@@ -286,6 +291,11 @@ public final class StageHost implements AutoCloseable {
         return order;
     }
 
+    /** The same with the mark of the stage's KV cache. */
+    String orderOf(Stage stage) {
+        return Int8Order.marked(order, stage.cacheFormat() == CacheFormat.INT8);
+    }
+
     /** The same for kernels outside a node. */
     public static String orderOf(Kernels kernels) {
         return kernels.keepsSumOrder()
@@ -314,7 +324,8 @@ public final class StageHost implements AutoCloseable {
                 .filter(known -> known.shard().piecesRoot().equals(piecesRoot)
                         && known.stage().range().contains(layers))
                 .findFirst()
-                .map(known -> sections.open(known, layers, memory.settings(kernels), memory.freeBytes(open)))
+                .map(known -> sections.open(
+                        known, layers, memory.settings(kernels, known.stage().cacheFormat()), memory.freeBytes(open)))
                 .orElse(null);
     }
 
@@ -372,7 +383,52 @@ public final class StageHost implements AutoCloseable {
         if (kernels.sharesMemoryWithSections()) {
             all.add(Abilities.SHARED_PAGES);
         }
+        if (offersInt8()) {
+            all.add(Abilities.INT8_CACHE);
+        }
         return List.copyOf(all);
+    }
+
+    private boolean offersInt8() {
+        return cacheSetting.allowsInt8() && CacheFormat.allowInt8(kernels);
+    }
+
+    private CacheFormat cacheFormat(ModelLayout layout, boolean int8) {
+        return cacheSetting.format(layout, int8 && offersInt8());
+    }
+
+    /** Whether a stage's KV cache is the one that it would be opened with under this wish. It does not block. */
+    boolean hasCache(Stage stage, boolean int8) {
+        return cacheSetting.named() != null
+                || stage.pooling() != null
+                || stage.cacheFormat() == cacheFormat(stage.layout(), int8);
+    }
+
+    /** The open stages of a file that {@link #reopen} would replace. It does not block. */
+    List<Stage> withOtherCache(Hash256 hash, boolean int8) {
+        return open.stream()
+                .filter(known -> known.shard().piecesRoot().equals(hash)
+                        || known.shard().infoHash().equals(hash))
+                .map(Open::stage)
+                .filter(stage -> !hasCache(stage, int8))
+                .toList();
+    }
+
+    /** Replaces a stage by one of the same weights, whose KV cache follows this wish. Nothing may run on it. On the computing thread. */
+    synchronized void reopen(Stage stage, boolean int8) {
+        if (open.stream().filter(known -> known.stage() == stage).findFirst().orElse(null) instanceof Open old) {
+            CacheFormat format = cacheFormat(stage.layout(), int8);
+            Stage next = Architectures.open(stage.source(), stage.range(), memory.settings(kernels, format));
+            var replacement = new Open(old.shard(), old.file(), next, old.kind(), old.tokenBytes(), old.held());
+            open = open.stream()
+                    .map(known -> known == old ? replacement : known)
+                    .toList();
+            closeLayers(old);
+            if (old.held() != null) {
+                old.held().computeWith(next);
+            }
+            LOG.info("layers {}: the KV cache is {} from now on", stage.range(), format.label());
+        }
     }
 
     /** What stages may take in all. */
@@ -405,7 +461,8 @@ public final class StageHost implements AutoCloseable {
         try {
             ExpertRegistry mixture = ExpertRegistry.of(file.header()).within(wish.layers());
             OverlaidModel overlaid = OverlaidModel.of(file, wish.overlayFiles());
-            NodeMemory.Reserved reserved = reserve(overlaid.header(), wish, mixture);
+            CacheFormat format = cacheFormat(Architectures.layout(overlaid.header()), wish.int8Cache());
+            NodeMemory.Reserved reserved = reserve(overlaid.header(), format, wish, mixture);
             needed = reserved.bytes();
             Kernels computing = reserved.limits() == null ? kernels : experts.kernels();
             held = computing.readsWeightsInPlace() ? experts.open(wish, file, reserved.limits()) : null;
@@ -423,7 +480,7 @@ public final class StageHost implements AutoCloseable {
             Stage stage = Architectures.open(
                     overlaid.over(cache == null ? source : new PagedModel(source, cache)),
                     wish.layers(),
-                    memory.settings(computing));
+                    memory.settings(computing, format));
             stage.passedOver().forEach(note -> LOG.info("{}", note));
             if (tensors != null && early != null && !tensors.isWhole()) {
                 return arrive(opened(wish, file, stage, needed, held), tensors, early);
@@ -485,12 +542,16 @@ public final class StageHost implements AutoCloseable {
     }
 
     private void close(Open known) {
+        closeLayers(known);
+        close(known.held(), known.file());
+    }
+
+    private void closeLayers(Open known) {
         sections.close(known.stage());
         if (known.held() != null) {
             known.held().retire();
         }
         known.stage().close();
-        close(known.held(), known.file());
     }
 
     private void close(@Nullable HeldStage held, ModelFile file) {
@@ -533,8 +594,9 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** The lock keeps stages from coming and going while they are counted. */
-    private synchronized NodeMemory.Reserved reserve(Gguf header, Local.OpenStage wish, ExpertRegistry mixture) {
-        return memory.reserve(header, wish, mixture, open, experts);
+    private synchronized NodeMemory.Reserved reserve(
+            Gguf header, CacheFormat format, Local.OpenStage wish, ExpertRegistry mixture) {
+        return memory.reserve(header, format, wish, mixture, open, experts);
     }
 
     /** It is open from now on, unless another load has opened the same meanwhile: then it is that. */

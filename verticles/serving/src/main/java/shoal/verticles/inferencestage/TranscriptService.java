@@ -3,7 +3,6 @@ package shoal.verticles.inferencestage;
 import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.Map;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Claim;
 import shoal.codec.base.Hash256;
@@ -68,7 +67,7 @@ record TranscriptService(Peers endpoint, Profile profile, StageHost host, Comput
                         task.term().model(),
                         file,
                         host.order(),
-                        CacheFormat.of(profile.compute().cache()));
+                        stage.stage().cacheFormat());
     }
 
     private static Map.Entry<Command.ExecuteTask, PipelineStage> find(

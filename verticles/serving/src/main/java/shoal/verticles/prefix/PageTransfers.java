@@ -14,7 +14,6 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.prefix.PageBuffer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
@@ -41,7 +40,6 @@ final class PageTransfers {
 
     private final Peers peers;
     private final WorkerExecutor workers;
-    private final CacheFormat cacheType;
     private final Map<Long, Offered> offers = new HashMap<>();
 
     /** @param copy null if this node takes the pages itself, straight from the stage */
@@ -61,15 +59,16 @@ final class PageTransfers {
         int fill(PageMessage.Source source, KeyValuePages pages);
     }
 
-    PageTransfers(Peers peers, WorkerExecutor workers, CacheFormat cacheType) {
+    PageTransfers(Peers peers, WorkerExecutor workers) {
         this.peers = peers;
         this.workers = workers;
-        this.cacheType = cacheType;
     }
 
     private PageBuffer buffer(StageSessions sessions, PageMessage.Span span, Arena arena) {
         Stage stage = sessions.shared().stage();
-        CacheShape shape = stage.layout().in(cacheType).cache(stage.range(), cacheType.type());
+        CacheShape shape = stage.layout()
+                .in(stage.cacheFormat())
+                .cache(stage.range(), stage.cacheFormat().type());
         Bounds.requireRange("bytes of pages", (span.to() - span.from()) * shape.bytesPerPosition(), 0, MOST_BYTES);
         return new PageBuffer(shape, stage.range(), span, arena);
     }

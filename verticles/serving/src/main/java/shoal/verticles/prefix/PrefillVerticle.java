@@ -152,10 +152,14 @@ public final class PrefillVerticle extends VerticleBase {
             if (order == null || !profile.prefill().serve() || reading) {
                 return Future.failedFuture(reading ? "it reads another prompt" : "it reads no prompts for others");
             }
-            var kind = new StateKind(model, order, profile.compute().cache());
+            String own = order;
             return bus.ask(Addresses.WHOLE_MODEL, model)
                     .compose(whole -> speed(model, whole).compose(nanos -> {
                         offered = whole;
+                        var kind = new StateKind(
+                                model,
+                                own,
+                                whole.stages().getFirst().stage().cacheFormat().label());
                         return stream.send(
                                 new PrefillMessage.Offer(peers.nodeId(), kind, nanos, whole.mostTokens()).toFrame());
                     }));

@@ -21,6 +21,7 @@ import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.prefix.DamagedPrefixException;
@@ -102,6 +103,23 @@ public final class PrefixStore {
     /** All files with a sound header and size. Damaged ones are dropped on the way. */
     public List<Entry> entries() throws IOException {
         return Stream.concat(made.entries().stream(), kept.entries().stream()).toList();
+    }
+
+    /**
+     * The files that keep their model's KV cache at F16, where auto would mean int8: made prefixes, and conversations that an earlier
+     * version has kept. Later conversations do not count, or a model could never leave F16.
+     */
+    public List<PrefixHeader> inF16() throws IOException {
+        return entries().stream()
+                .filter(entry -> entry.isMade() || entry.label().isUnowned())
+                .map(Entry::header)
+                .filter(header -> header.kind().cache().equals(CacheFormat.F16.label()))
+                .toList();
+    }
+
+    /** The models of {@link #inF16}. */
+    public List<Hash256> modelsInF16() throws IOException {
+        return inF16().stream().map(header -> header.kind().model()).distinct().toList();
     }
 
     /**

@@ -10,7 +10,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.bridge.prefix.SharedStage;
@@ -52,6 +52,10 @@ public final class PrefixVerticle extends VerticleBase {
     private final Profile profile;
     private final ShardStore store;
     private final PrefixStore shelf;
+
+    /** The type of the pages whose order names none. */
+    private final String cache;
+
     private Loans loans;
     private BackupMirrors mirrors;
     private WorkerExecutor readers;
@@ -71,16 +75,16 @@ public final class PrefixVerticle extends VerticleBase {
         this.profile = profile;
         this.store = store;
         this.shelf = shelf;
+        cache = CacheSetting.of(profile.compute().cache()).withoutChoice().label();
     }
 
     @Override
     public Future<?> start() {
         readers = vertx.createSharedWorkerExecutor("prefix-read", 4, 1, TimeUnit.HOURS);
         writer = vertx.createSharedWorkerExecutor("prefix-write", 1, 1, TimeUnit.HOURS);
-        transfers = new PageTransfers(
-                peers, readers, CacheFormat.of(profile.compute().cache()));
+        transfers = new PageTransfers(peers, readers);
         loans = new Loans(context, peers, bus, store, shelf, readers);
-        mirrors = new BackupMirrors(vertx, shelf, profile.compute().cache());
+        mirrors = new BackupMirrors(vertx, shelf, cache);
         peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));
         // They may stem from an earlier run, in which nobody noticed the damage.
         bus.listen(Addresses.FILE_DAMAGED, _ -> purge(_ -> true));
@@ -241,7 +245,7 @@ public final class PrefixVerticle extends VerticleBase {
     }
 
     private StateKind kind(PrefixMessage.Subject subject) {
-        return subject.kind(profile.compute().cache());
+        return subject.kind(cache);
     }
 
     private Future<StageSessions> sessions(PrefixMessage.Place place, NodeId coordinator) {
@@ -251,7 +255,7 @@ public final class PrefixVerticle extends VerticleBase {
 
     private PrefixMessage.Found find(PrefixMessage.Subject subject, boolean onlyMade) throws IOException {
         return new PrefixMessage.Found(
-                profile.compute().cache(),
+                kind(subject).cache(),
                 shelf.sources(kind(subject), subject.pages()).stream()
                         .filter(source -> !onlyMade
                                 || source.holder().getLast().file().toString().endsWith(PrefixStore.MADE))

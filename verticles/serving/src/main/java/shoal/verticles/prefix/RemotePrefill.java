@@ -125,8 +125,11 @@ public final class RemotePrefill implements PromptSource {
             if (!offer.kind().model().equals(kind.get().model()) || offer.mostTokens() < tokens.length) {
                 throw new IOException("it takes only " + offer.mostTokens() + " tokens of its model");
             }
+            // Shoal 0.5 and earlier cannot send int8.
+            CacheFormat type =
+                    sent == CacheFormat.INT8 && !offer.kind().cache().equals(sent.label()) ? CacheFormat.F16 : sent;
             PrefillChoice choice = choose(
-                    line, offer, tokens.length, here, PrefillReceiver.bytes(own.shape(), sent, tokens.length), until);
+                    line, offer, tokens.length, here, PrefillReceiver.bytes(own.shape(), type, tokens.length), until);
             String reader = "node " + offer.reader().toShortHex();
             if (!choice.isRemoteCheaper()) {
                 told.accept(new Outcome(
@@ -141,14 +144,14 @@ public final class RemotePrefill implements PromptSource {
                                 choice.remoteNanos() / 1e9)));
                 return;
             }
-            exact = offer.kind().equals(kind.get()) && sent == CacheFormat.of(own.shape());
+            exact = offer.kind().equals(kind.get()) && type == CacheFormat.of(own.shape());
             long begun = System.nanoTime();
             line.send(new PrefillMessage.Read(
-                    sent.label(), Arrays.stream(tokens).boxed().toList()));
+                    type.label(), Arrays.stream(tokens).boxed().toList()));
             PrefillReceiver.receive(
                     theirs,
                     tokens.length,
-                    sent,
+                    type,
                     end -> line.next(PrefillMessage.Block.class, begun + choice.deadlineNanos(end)));
             long nanos = System.nanoTime() - begun;
             told.accept(new Outcome(

@@ -76,6 +76,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private final Map<Command.LoadShard, Local.FetchFile> fetching = new HashMap<>();
     /** Where the overlays of each running load lie. */
     private final Map<Command.LoadShard, List<Path>> overlayFiles = new HashMap<>();
+    /** The running loads that ask for an int8 KV cache. */
+    private final Set<Command.LoadShard> withInt8Cache = new HashSet<>();
     /** Loads that UNLOAD_SHARD has overtaken, until they have ended. */
     private final Set<Command.LoadShard> withdrawn = new HashSet<>();
     /** Completes when those hold no memory any more. */
@@ -124,7 +126,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** Two requests for one shard share the work. */
-    private Future<Result.ShardReady> load(Command.LoadShard command) {
+    private Future<Result.ShardReady> load(Local.WithCache<Command.LoadShard> wish) {
+        Command.LoadShard command = wish.command();
         Future<Result.ShardReady> running = loading.get(command);
         if (running != null) {
             return running;
@@ -137,6 +140,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
         if (total != null && command.shardId() >= total) {
             return Future.failedFuture(
                     new CommandException("Shard " + command.shardId() + " is not one of 0.." + (total - 1) + "."));
+        }
+        if (wish.int8()) {
+            withInt8Cache.add(command);
         }
         Future<Result.ShardReady> started = Future.join(dropping, withdrawing)
                 .transform(_ -> bus.ask(Addresses.LOADED, new Local.AskLoaded()))
@@ -152,6 +158,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return started.onComplete(_ -> {
             loading.remove(command, started);
             overlayFiles.keySet().retainAll(loading.keySet());
+            withInt8Cache.retainAll(loading.keySet());
         });
     }
 
@@ -375,6 +382,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 continue;
             }
             List<Path> overlays = overlayFiles.getOrDefault(shard.command, List.of());
+            boolean int8 = withInt8Cache.contains(shard.command);
             Thread.ofVirtual().name("load-" + shard.name).start(() -> {
                 try {
                     shard.awaitWith(store.arrival(
@@ -395,7 +403,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             shard.command.shardId(),
                             null,
                             shard);
-                    bus.ask(Addresses.OPEN_STAGE, wish.with(shard.command.overlays(), overlays))
+                    bus.ask(
+                                    Addresses.OPEN_STAGE,
+                                    wish.with(shard.command.overlays(), overlays)
+                                            .withInt8Cache(int8))
                             .onComplete(shard.opened);
                 } catch (IOException | RuntimeException failure) {
                     shard.opened.tryFail(failure);
@@ -505,7 +516,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             header.layers(),
                             command.shardId(),
                             file.isWhole() ? null : file.heldRanges());
-                    return bus.ask(Addresses.OPEN_STAGE, wish.with(command.overlays(), overlays));
+                    return bus.ask(
+                            Addresses.OPEN_STAGE,
+                            wish.with(command.overlays(), overlays).withInt8Cache(withInt8Cache.contains(command)));
                 })
                 .compose(opened -> readyOf(command, file, opened));
     }

@@ -252,6 +252,26 @@ class EarlyStageTest {
     }
 
     @Test
+    void layersThatHaveComeServeASectionToo() throws Exception {
+        var layers = new Layers();
+        try (var host = new StageHost(profile.compute())) {
+            var opening = open(host, file, layers);
+            layers.awaitLayers(2);
+            file.comeWhole();
+            opening.join();
+            try (PipelineStage stage = pipeline(host.openSection(Hash256.ZERO, new LayerRange(0, LAYERS - 1)))) {
+                stage.join(Epoch.FIRST);
+                stage.open(greedy(Epoch.FIRST));
+                Frame last = null;
+                for (int number = 0; number < PARTS.size(); number++) {
+                    last = stage.run(task(Epoch.FIRST, contact()), part(Epoch.FIRST, number));
+                }
+                assertEquals(undisturbed(), decode(stage, Epoch.FIRST, sampled(last)));
+            }
+        }
+    }
+
+    @Test
     void firstLayersComputeWhileLaterOnesCome() throws Exception {
         var layers = new Layers();
         try (var host = new StageHost(profile.compute())) {
@@ -366,7 +386,8 @@ class EarlyStageTest {
         var host = new StageHost(profile.compute());
         await(vertx.deployVerticle(new InferenceStageVerticle(node, bus, profile, host)));
         Future<Local.StageOpened> opening = bus.ask(Addresses.OPEN_STAGE, file.wish());
-        Result.TaskAccepted accepted = await(bus.ask(Addresses.EXECUTE_TASK, task(Epoch.FIRST, coordinator.contact())));
+        Result.TaskAccepted accepted = await(bus.ask(
+                Addresses.EXECUTE_TASK, new Local.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
         assertTrue(accepted.fresh());
         assertFalse(opening.isComplete(), "it has taken work before all layers were there");
 

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.function.LongSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
@@ -63,7 +64,12 @@ final class NodeMemoryTest {
         try (var host = new StageHost(offering(300_000));
                 ModelFile file = ModelFile.open(wish.file())) {
             LongSupplier reserve = () -> memory.reserve(
-                            file.header(), wish, ExpertRegistry.of(file.header()), List.of(), host.experts())
+                            file.header(),
+                            CacheFormat.F16,
+                            wish,
+                            ExpertRegistry.of(file.header()),
+                            List.of(),
+                            host.experts())
                     .bytes();
             long first = reserve.getAsLong();
             assertEquals(

@@ -113,8 +113,12 @@ class StageNodeTest {
                     new Command.Term(Hash256.ZERO, 1),
                     senders);
             String json = EnvelopeCodec.write(new Envelope.Request("1", "test", null, task));
-            return await(bus.ask(Addresses.EXECUTE_TASK, (Command.ExecuteTask)
-                    EnvelopeCodec.readRequest(json).command()));
+            return await(bus.ask(
+                    Addresses.EXECUTE_TASK,
+                    new Local.WithCache<>(
+                            (Command.ExecuteTask)
+                                    EnvelopeCodec.readRequest(json).command(),
+                            false)));
         }
 
         FrameStream streamFrom(QuicEndpoint sender) {

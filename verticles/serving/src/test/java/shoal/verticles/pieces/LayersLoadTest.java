@@ -95,7 +95,7 @@ class LayersLoadTest {
 
     private Result.ShardReady load(Peer node, int shardId, LayerRange layers, Hash256 hash) {
         var command = new Command.LoadShard(shardId, "stories.gguf", layers, hash);
-        return await(node.bus.ask(Addresses.LOAD_SHARD, command));
+        return await(node.bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(command, false)));
     }
 
     @Test
@@ -221,7 +221,7 @@ class LayersLoadTest {
         try (var seeder = ScriptedSeeder.ofFirst(file.pieces().count() / 2, file, bytes)) {
             node.hint(seeder.contact());
             var command = new Command.LoadShard(3, "stories.gguf", new LayerRange(0, 7), file.piecesRoot());
-            var loading = node.bus.ask(Addresses.LOAD_SHARD, command);
+            var loading = node.bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(command, false));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);
@@ -237,7 +237,8 @@ class LayersLoadTest {
             assertEquals(1, host.loaded().size());
             assertEquals(
                     ready.path(),
-                    await(node.bus.ask(Addresses.LOAD_SHARD, command)).path(),
+                    await(node.bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(command, false)))
+                            .path(),
                     "the file has moved since it was opened");
         }
     }
@@ -256,7 +257,8 @@ class LayersLoadTest {
             node.hint(seeder.contact());
             var all = new LayerRange(0, 7);
             var loading = node.bus.ask(
-                    Addresses.LOAD_SHARD, new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()));
+                    Addresses.LOAD_SHARD,
+                    new Local.WithCache<>(new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()), false));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);

@@ -173,7 +173,7 @@ public final class ChatCommand implements Callable<Integer> {
         tokens = samplingOptions.tokenLimit(tokens, preset);
         try (FoundModel model = Models.find(environment, named.model(), linkOptions);
                 var display = new ArrivalDisplay(environment, model);
-                LocalModel local = computeOptions.open(model, (_, _) -> tokens);
+                LocalModel local = computeOptions.open(model, _ -> prefixOptions.allowsInt8(model), (_, _) -> tokens);
                 var _ = prefixOptions.attach(local, model, null);
                 Drafter drafter = draftOptions.open(local, model, computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {

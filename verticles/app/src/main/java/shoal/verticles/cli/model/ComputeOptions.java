@@ -2,10 +2,12 @@ package shoal.verticles.cli.model;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.function.Predicate;
 import java.util.function.ToLongBiFunction;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.SplitKernels;
 import shoal.bridge.model.ModelConfig;
@@ -28,8 +30,8 @@ final class ComputeOptions {
     @Option(
             names = "--cache-type",
             paramLabel = "TYPE",
-            defaultValue = LocalModel.DEFAULT_CACHE,
-            description = "The type of the KV cache: f32, f16, q8_0 or int8 (default ${DEFAULT-VALUE}).")
+            defaultValue = CacheSetting.DEFAULT,
+            description = ContextOptions.CACHE_HELP)
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 
@@ -82,15 +84,22 @@ final class ComputeOptions {
 
     /** Opens a model if there is memory for it and so many positions; the cache grows only as it is used. */
     LocalModel open(FoundModel model, Positions positions) throws IOException {
+        return open(model, _ -> true, positions);
+    }
+
+    /** @param allowsInt8 as for {@link LocalModel#open}. A model also keeps F16 for the prefixes that were made with that */
+    LocalModel open(FoundModel model, Predicate<Gguf> allowsInt8, Positions positions) throws IOException {
         LocalModel opened = LocalModel.open(
                 environment,
                 model,
                 provider(),
                 threads,
                 KernelSettings.deviceLayers(deviceLayers),
-                cacheType,
+                CacheSetting.of(cacheType),
+                header -> (model.arrival() != null || !new MadePrefixes(environment).needF16(header, model.path()))
+                        && allowsInt8.test(header),
                 maxContext(),
-                (header, tokenizer) -> {
+                (header, tokenizer, cache) -> {
                     int trained = Architectures.config(header).contextLength();
                     if (context != null && (context < 1 || context > trained)) {
                         throw new IllegalArgumentException(
@@ -101,9 +110,9 @@ final class ComputeOptions {
                             header,
                             expertBytes == null ? 0 : Amounts.bytes("--expert-bytes", expertBytes),
                             most,
-                            cacheType);
-                    memoryOptions.requireWholeModel(header, most, cacheType);
-                    snapshots = memoryOptions.mostSnapshots(header, most, cacheType);
+                            cache);
+                    memoryOptions.requireWholeModel(header, most, cache);
+                    snapshots = memoryOptions.mostSnapshots(header, most, cache);
                     return experts;
                 });
         opened.generator().limitSnapshots(snapshots);
@@ -121,11 +130,11 @@ final class ComputeOptions {
 
     /** How many positions of a model there is memory for. */
     int mostPositions(LocalModel model) {
-        return memoryOptions.mostPositions(model.header(), cacheType, snapshots);
+        return memoryOptions.mostPositions(model.header(), model.cacheFormat(), snapshots);
     }
 
     boolean hasRoomForSibling(LocalModel model, Gguf sibling) {
-        return memoryOptions.hasRoomForSibling(model.header(), sibling, cacheType);
+        return memoryOptions.hasRoomForSibling(model.header(), sibling, model.cacheFormat());
     }
 
     /** Opens a draft model if there is memory for it beside that one, which was opened for so many positions. */
@@ -136,10 +145,12 @@ final class ComputeOptions {
                 onCpu ? KernelSettings.CPU : provider(),
                 threads,
                 SplitKernels.AS_MANY_AS_FIT,
-                LocalModel.DEFAULT_CACHE,
+                CacheSetting.AUTO,
+                _ -> false,
                 maxContext(),
-                (header, _) -> {
-                    memoryOptions.requireDraftFor(model.header(), header, Math.min(maxContext(), positions), cacheType);
+                (header, _, _) -> {
+                    memoryOptions.requireDraftFor(
+                            model.header(), header, Math.min(maxContext(), positions), model.cacheFormat());
                     return 0;
                 });
     }

@@ -7,8 +7,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.gguf.Gguf;
 import shoal.verticles.forecast.ModelNeeds;
@@ -16,6 +17,10 @@ import tools.jackson.databind.JsonNode;
 
 /** The context for which {@code plan} and {@code inspect} tell the memory, and the table in which they do. */
 public final class ContextOptions {
+    static final String CACHE_HELP =
+            "The type of the KV cache: f32, f16, q8_0 or int8 (default: auto, which is int8 for"
+                    + " quantised weights on a CPU, and otherwise f16).";
+
     private static final double MEBIBYTE = 1 << 20;
 
     @Option(
@@ -24,10 +29,7 @@ public final class ContextOptions {
             description = "A context length to tell the memory for, such as 50000 or 128k. A plan must hold it.")
     private @Nullable String context;
 
-    @Option(
-            names = "--cache-type",
-            paramLabel = "TYPE",
-            description = "The type of the KV cache: f32, f16, q8_0 or int8 (default f16).")
+    @Option(names = "--cache-type", paramLabel = "TYPE", description = CACHE_HELP)
     private @Nullable String cacheType;
 
     public boolean areGiven() {
@@ -35,9 +37,9 @@ public final class ContextOptions {
     }
 
     public ContextMemory memory(Gguf header) {
-        CacheFormat format = CacheFormat.of(cacheType == null ? LocalModel.DEFAULT_CACHE : cacheType);
-        return new ContextMemory(
-                Architectures.config(header), Architectures.layout(header).in(format), format.type());
+        CacheSetting setting = cacheType == null ? CacheSetting.AUTO : CacheSetting.of(cacheType);
+        ModelLayout layout = Architectures.layout(header);
+        return ContextMemory.of(layout, setting.format(layout, Architectures.prefersInt8(header)));
     }
 
     public ModelNeeds needs(Gguf header) {

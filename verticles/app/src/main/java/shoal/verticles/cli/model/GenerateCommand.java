@@ -222,7 +222,7 @@ public final class GenerateCommand implements Callable<Integer> {
 
     private Map<String, Object> here(FoundModel model, ArrivalDisplay display, PrintStream out, Sampling asked)
             throws IOException {
-        try (LocalModel local = computeOptions.open(model, this::positions);
+        try (LocalModel local = computeOptions.open(model, _ -> prefixOptions.allowsInt8(model), this::positions);
                 var _ = prefixOptions.attach(local, model, secretFile);
                 Drafter drafter = draftOptions.open(local, model, computeOptions, (long) ids.length + tokens)) {
             Sampling sampling = samplingOptions.withRecommended(asked, local.header(), preset);

@@ -5,13 +5,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.ToLongBiFunction;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -35,7 +36,11 @@ import shoal.verticles.inferencestage.StageHost;
 
 /** A whole model opened in this process; owns file, kernels and generator. */
 public final class LocalModel implements AutoCloseable {
-    static final String DEFAULT_CACHE = "f16";
+    /** Looks at a model before it is opened. It throws if it finds something, and may be asked again with another cache. */
+    interface Check {
+        /** Returns the bytes that paged experts may take, or 0 to map them all. */
+        long expertBytes(Gguf header, Tokenizer tokenizer, CacheFormat cache);
+    }
 
     private final ModelFile file;
     private final Kernels kernels;
@@ -58,18 +63,18 @@ public final class LocalModel implements AutoCloseable {
                 kernelName,
                 threads,
                 SplitKernels.AS_MANY_AS_FIT,
-                DEFAULT_CACHE,
+                CacheSetting.AUTO,
+                _ -> true,
                 ModelConfig.MAX_CONTEXT,
-                (_, _) -> 0);
+                (_, _, _) -> 0);
     }
 
     /**
      * As above, if a look at the metadata and the tokenizer finds nothing against it. Only then do the tensors of an arriving model travel.
      *
      * @param deviceLayers how many layers devices take, or {@link SplitKernels#AS_MANY_AS_FIT}
-     * @param cacheType how keys and values are kept: f32, f16, q8_0 or int8
+     * @param allowsInt8 is asked if auto would mean int8 for this model
      * @param maxContext most positions of a sequence; the model's own limit if that is less
-     * @param check throws if it finds something; it gives the bytes that paged experts may take, or 0 to map them all
      */
     static LocalModel open(
             Environment environment,
@@ -77,11 +82,11 @@ public final class LocalModel implements AutoCloseable {
             @Nullable String kernelName,
             int threads,
             int deviceLayers,
-            String cacheType,
+            CacheSetting setting,
+            Predicate<Gguf> allowsInt8,
             int maxContext,
-            ToLongBiFunction<Gguf, Tokenizer> check)
+            Check check)
             throws IOException {
-        CacheFormat cache = CacheFormat.of(cacheType);
         ModelArrival arrival = model.arrival();
         ModelFile file = arrival == null ? ModelFile.open(model.path()) : null;
         Kernels kernels = null;
@@ -93,13 +98,21 @@ public final class LocalModel implements AutoCloseable {
             Architectures.requireGenerator(header); // An unsupported model is reported first.
             HeaderCheck.requireWhole(header);
             Tokenizer tokenizer = Tokenizers.of(header);
-            long expertBytes = check.applyAsLong(header, tokenizer);
-            String fastest = expertBytes > 0 || cache.needsProcessor() ? KernelSettings.CPU : null;
-            var settings = new KernelSettings(
-                    kernelName == null || kernelName.equals("auto") ? fastest : kernelName,
-                    threads == 0 ? KernelSettings.defaults().threads() : threads,
-                    deviceLayers);
-            kernels = KernelChoice.open(settings).kernels();
+            boolean choosesInt8 =
+                    setting.named() == null && Architectures.prefersInt8(header) && allowsInt8.test(header);
+            CacheFormat cache = setting.format(Architectures.layout(header), choosesInt8);
+            long expertBytes = check.expertBytes(header, tokenizer, cache);
+            kernels = kernels(kernelName, expertBytes > 0 || setting.needsProcessor(), threads, deviceLayers);
+            if (choosesInt8 && !CacheFormat.allowInt8(kernels)) {
+                // Only now is it known that a device computes, which keeps the larger cache.
+                cache = CacheFormat.F16;
+                expertBytes = check.expertBytes(header, tokenizer, cache);
+                if (expertBytes > 0) {
+                    Kernels device = kernels;
+                    kernels = kernels(kernelName, true, threads, deviceLayers);
+                    device.close();
+                }
+            }
             if (file == null) {
                 file = Objects.requireNonNull(arrival).begin();
             }
@@ -135,6 +148,15 @@ public final class LocalModel implements AutoCloseable {
         }
     }
 
+    private static Kernels kernels(@Nullable String name, boolean needsProcessor, int threads, int deviceLayers) {
+        String fastest = needsProcessor ? KernelSettings.CPU : null;
+        return KernelChoice.open(new KernelSettings(
+                        name == null || name.equals("auto") ? fastest : name,
+                        threads == 0 ? KernelSettings.defaults().threads() : threads,
+                        deviceLayers))
+                .kernels();
+    }
+
     private static TensorSource source(
             Environment environment, ModelFile file, @Nullable ModelArrival arrival, Kernels kernels) {
         if (arrival == null) {
@@ -163,6 +185,10 @@ public final class LocalModel implements AutoCloseable {
     /** Names how its kernels add numbers. */
     public String order() {
         return StageHost.orderOf(kernels);
+    }
+
+    public CacheFormat cacheFormat() {
+        return generator.onlyStage().cacheFormat();
     }
 
     /** Null if its experts are not paged. */

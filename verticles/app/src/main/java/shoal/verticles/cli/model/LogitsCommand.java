@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.model.ModelConfig;
 import shoal.verticles.cli.files.FoundModel;
@@ -39,7 +40,7 @@ public final class LogitsCommand implements Callable<Integer> {
             names = "--cache-type",
             paramLabel = "TYPE",
             defaultValue = "f32",
-            description = "The type of the KV cache: f32, f16, q8_0 or int8 (default ${DEFAULT-VALUE}).")
+            description = "The type of the KV cache: auto, f32, f16, q8_0 or int8 (default ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 
@@ -79,9 +80,10 @@ public final class LogitsCommand implements Callable<Integer> {
                 KernelSettings.providerFor(kernels, device),
                 0,
                 layers,
-                cacheType,
+                CacheSetting.of(cacheType),
+                _ -> true,
                 ModelConfig.MAX_CONTEXT,
-                (_, _) -> 0)) {
+                (_, _, _) -> 0)) {
             int size = local.generator().tokenizer().size();
             for (int token : tokens) {
                 if (token < 0 || token >= size) {

@@ -8,19 +8,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.hash.BlockHashers;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.order.Order;
 import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.store.FileHasher;
 
@@ -55,13 +59,45 @@ final class MadePrefixes {
         var known = new AtomicReference<@Nullable StateKind>();
         return () -> Objects.requireNonNull(known.updateAndGet(kind -> kind != null
                 ? kind
-                : new StateKind(root(file), model.order(), cacheType(model).label())));
+                : new StateKind(root(file), model.order(), model.cacheFormat().label())));
     }
 
-    static CacheFormat cacheType(LocalModel model) {
-        try (SequenceMemory empty = model.generator().onlyStage().openSequence()) {
-            return CacheFormat.of(empty.shape());
+    /** Whether this model has prefixes that only an F16 cache can use. */
+    boolean needF16(Gguf header, Path model) {
+        LayerRange layers = Architectures.config(header).allLayers();
+        List<Hash256> roots;
+        try {
+            roots = shelf().inF16().stream()
+                    .filter(prefix -> prefix.layers().equals(layers)) // This mostly saves hashing the model.
+                    .map(prefix -> prefix.kind().model())
+                    .toList();
+        } catch (IOException unreadable) {
+            return false; // The first prompt tells of it.
         }
+        return !roots.isEmpty() && roots.contains(root(model));
+    }
+
+    /** Whether the swarm that this machine belongs to would compute this model with an int8 cache. If not, the user is told why. */
+    boolean swarmAllowsInt8(Path model) {
+        String obstacle = "";
+        try {
+            if (MachineStore.find(environment, null, MachineStore.OWNER, MachineStore.MEMBER)
+                            .orElse(null)
+                    instanceof MachineStore machine) {
+                obstacle = machine.book().hasOlderNodes()
+                        ? "a machine runs Shoal 0.5 or earlier"
+                        : machine.isRunning()
+                                ? machine.give(new Order.KvCache(root(model).toHex()))
+                                        .obstacle()
+                                : "";
+            }
+        } catch (IOException unanswered) {
+            obstacle = "Shoal on this machine has not told which it uses";
+        }
+        if (!obstacle.isEmpty()) {
+            warn(environment, "the KV cache is f16 as in your swarm, since " + obstacle + ".");
+        }
+        return obstacle.isEmpty();
     }
 
     /** A model in several files has a hash over all of them, by which no swarm knows it. */

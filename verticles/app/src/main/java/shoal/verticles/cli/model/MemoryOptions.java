@@ -49,14 +49,14 @@ public final class MemoryOptions {
      * @return 0 if they are not paged
      * @throws IllegalArgumentException if what was asked is less than a token needs
      */
-    long limitExperts(Gguf header, long asked, long positions, String cacheType) {
+    long limitExperts(Gguf header, long asked, long positions, CacheFormat cache) {
         ExpertRegistry experts = ExpertRegistry.of(header);
         long limit = asked;
-        if (experts.isEmpty() || (asked == 0 && spareBytes(header, positions, cacheType) >= 0)) {
+        if (experts.isEmpty() || (asked == 0 && spareBytes(header, positions, cache) >= 0)) {
             return 0;
         } else if (asked == 0) {
             // The system and other programs keep a quarter of a machine that was not told how much to give.
-            long spare = spareBytes(header, Math.max(positions, MemoryAccount.USUAL_CONTEXT), cacheType)
+            long spare = spareBytes(header, Math.max(positions, MemoryAccount.USUAL_CONTEXT), cache)
                     - (maxMemory == null ? limitBytes() / 4 : 0);
             limit = Math.max(ExpertSlots.leastBytes(experts), experts.totalBytes() + spare);
         }
@@ -75,8 +75,8 @@ public final class MemoryOptions {
      *
      * @throws ProfileException if there is not enough
      */
-    void requireWholeModel(Gguf header, long positions, String cacheType) {
-        require("the model needs", need(header, positions, cacheType));
+    void requireWholeModel(Gguf header, long positions, CacheFormat cache) {
+        require("the model needs", need(header, positions, cache));
     }
 
     /**
@@ -84,44 +84,43 @@ public final class MemoryOptions {
      *
      * @throws ProfileException if there is not enough
      */
-    void requireDraftFor(Gguf model, Gguf draft, long positions, String cacheType) {
+    void requireDraftFor(Gguf model, Gguf draft, long positions, CacheFormat cache) {
         require(
                 "the model and its draft need",
-                need(model, positions, cacheType)
-                        .and(need(draft, Math.min(positions, DraftPolicy.MODEL_WINDOW), LocalModel.DEFAULT_CACHE)));
+                need(model, positions, cache)
+                        .and(need(draft, Math.min(positions, DraftPolicy.MODEL_WINDOW), CacheFormat.F16)));
         draftBytes = asDraft(draft);
         leastPositions = (int) positions;
     }
 
-    boolean hasRoomForSibling(Gguf model, Gguf sibling, String cacheType) {
-        return SiblingSize.fits(asDraft(sibling), spareBytes(model, 0, cacheType));
+    boolean hasRoomForSibling(Gguf model, Gguf sibling, CacheFormat cache) {
+        return SiblingSize.fits(asDraft(sibling), spareBytes(model, 0, cache));
     }
 
     private long asDraft(Gguf header) {
-        Need need = need(header, DraftPolicy.MODEL_WINDOW, LocalModel.DEFAULT_CACHE);
+        Need need = need(header, DraftPolicy.MODEL_WINDOW, CacheFormat.F16);
         return need.weights + need.cache + need.buffers;
     }
 
     /** How many positions there is memory for, in a cache of that type beside the model and its snapshots. */
-    int mostPositions(Gguf header, String cacheType, int snapshots) {
-        long perToken = Math.max(1, memory(header, cacheType).cacheBytesPerToken());
-        long left = spareBytes(header, 0, cacheType)
+    int mostPositions(Gguf header, CacheFormat cache, int snapshots) {
+        long perToken = Math.max(1, memory(header, cache).cacheBytesPerToken());
+        long left = spareBytes(header, 0, cache)
                 - draftBytes
-                - (snapshots - SnapshotPlan.RESERVED)
-                        * memory(header, cacheType).snapshotBytes();
+                - (snapshots - SnapshotPlan.RESERVED) * memory(header, cache).snapshotBytes();
         return Math.clamp(left / perToken, leastPositions, Integer.MAX_VALUE);
     }
 
     /** How many snapshots a context may keep. The optional ones get half of the memory that so many positions leave. */
-    int mostSnapshots(Gguf header, long positions, String cacheType) {
-        long optional = spareBytes(header, positions, cacheType)
+    int mostSnapshots(Gguf header, long positions, CacheFormat cache) {
+        long optional = spareBytes(header, positions, cache)
                 / 2
-                / Math.max(1, memory(header, cacheType).snapshotBytes());
+                / Math.max(1, memory(header, cache).snapshotBytes());
         return (int) Math.min(SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED, SnapshotPlan.RESERVED + optional);
     }
 
-    private long spareBytes(Gguf header, long positions, String cacheType) {
-        Need need = need(header, positions, cacheType);
+    private long spareBytes(Gguf header, long positions, CacheFormat cache) {
+        Need need = need(header, positions, cache);
         return limitBytes() - need.weights - need.cache - need.buffers - PROGRAM_BYTES;
     }
 
@@ -130,14 +129,14 @@ public final class MemoryOptions {
         return header.architecture() + " " + header.dataEnd();
     }
 
-    private StageMemory memory(Gguf header, String cacheType) {
-        return Architectures.memory(header, Architectures.config(header).allLayers(), CacheFormat.of(cacheType))
+    private StageMemory memory(Gguf header, CacheFormat cache) {
+        return Architectures.memory(header, Architectures.config(header).allLayers(), cache)
                 .less(pagedOut.getOrDefault(identity(header), 0L));
     }
 
-    private Need need(Gguf header, long most, String cacheType) {
+    private Need need(Gguf header, long most, CacheFormat cache) {
         var config = Architectures.config(header);
-        StageMemory memory = memory(header, cacheType);
+        StageMemory memory = memory(header, cache);
         long rows = 6L * config.hidden() + 3L * config.heads() * config.headSize() + 3L * config.feedForward();
         long positions = Math.min(most, config.contextLength());
         return new Need(

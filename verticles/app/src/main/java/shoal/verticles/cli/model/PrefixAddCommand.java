@@ -15,6 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.DamagedPrefixException;
 import shoal.bridge.prefix.PrefixFile;
@@ -87,7 +88,8 @@ final class PrefixAddCommand implements Callable<Integer> {
         try {
             Path file = bring(from == null ? prefix.strip() : linkAt(Endpoint.parse(from.strip())), passing);
             PrefixHeader header = header(file);
-            try (LocalModel local = computeOptions.open(found, (_, _) -> header.positions())) {
+            try (LocalModel local = computeOptions.open(
+                    found, _ -> header.kind().cache().equals(CacheFormat.INT8.label()), (_, _) -> header.positions())) {
                 Stage stage = local.generator().onlyStage();
                 requireFits(header, made.kind(local, found.path()).get(), stage);
                 int checked = PrefixStates.check(file, header, stage, checkPages, new SecureRandom());

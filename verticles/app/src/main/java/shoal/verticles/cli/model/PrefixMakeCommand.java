@@ -112,8 +112,10 @@ final class PrefixMakeCommand implements Callable<Integer> {
         List<?> offered = tools == null ? null : readTools(tools);
         var found = new FoundModel(Models.resolve(model, environment));
         var made = new MadePrefixes(environment);
-        try (LocalModel local =
-                        computeOptions.open(found, (header, tokenizer) -> tokenize(text, offered, header, tokenizer));
+        try (LocalModel local = computeOptions.open(
+                        found,
+                        _ -> made.swarmAllowsInt8(found.path()),
+                        (header, tokenizer) -> tokenize(text, offered, header, tokenizer));
                 SequenceMemory memory = local.generator().onlyStage().openSequence()) {
             Stage stage = local.generator().onlyStage();
             if (ids.length >= stage.contextLength()) {

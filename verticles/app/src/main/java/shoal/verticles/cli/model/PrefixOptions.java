@@ -63,6 +63,14 @@ final class PrefixOptions {
         return prefillAt != null;
     }
 
+    /** A prompt that the own swarm reads gives the same bits only with that swarm's KV cache. */
+    boolean allowsInt8(FoundModel model) {
+        return prefillAt == null
+                || !prefillAt.strip().equalsIgnoreCase(OWN_SWARM)
+                || model.arrival() != null
+                || new MadePrefixes(environment).swarmAllowsInt8(model.path());
+    }
+
     /** Refuses what is wrong before a model is loaded. */
     void check() throws IOException {
         if (prefillAt != null) {
@@ -118,7 +126,7 @@ final class PrefixOptions {
                 "Long prompts may be sent to " + target.address()
                         + " or a machine of its swarm. That machine can read them, and could falsify what the model makes of them.");
         var asker = new PeerAsker(environment, secretFile != null ? secretFile : target.secretFile());
-        CacheFormat sent = prefillType == null ? MadePrefixes.cacheType(model) : CacheFormat.of(prefillType.strip());
+        CacheFormat sent = prefillType == null ? model.cacheFormat() : CacheFormat.of(prefillType.strip());
         model.generator()
                 .takePromptsFrom(inTurn(
                         shelf, new RemotePrefill(() -> asker.connect(target.address()), stage, kind, sent, outcome -> {

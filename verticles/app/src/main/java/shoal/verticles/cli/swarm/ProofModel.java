@@ -10,6 +10,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.Recomputation;
 import shoal.bridge.hash.BlockHashers;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -30,7 +31,6 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.SamplingState;
 import shoal.verticles.cli.files.Models;
-import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
 
@@ -121,12 +121,16 @@ final class ProofModel implements AutoCloseable {
                 : ". That convicts no node: stages changed on the way, signed nothing, or have kernels that give other bits";
     }
 
-    /** As the last stages were set up. Of a stage that did not sign, the shipped profile is assumed. */
+    /** As the last stages were set up. Of a stage that did not sign, the shipped profile is assumed, which follows the others into int8. */
     private List<StageSetup> setups(Receipt receipt) {
         if (receipt.legs().isEmpty()) {
             throw new MalformedException("it names no stages");
         }
         List<Receipt.Share> shares = receipt.legs().getLast().stages();
+        boolean hasInt8 = shares.stream()
+                .map(Receipt.Share::claim)
+                .anyMatch(signed ->
+                        signed != null && signed.claim().setup().cache().equals(CacheFormat.INT8.label()));
         var setups = new ArrayList<StageSetup>();
         for (Receipt.Share share : shares) {
             SignedClaim own = share.claim();
@@ -147,7 +151,7 @@ final class ProofModel implements AutoCloseable {
                                     root,
                                     share.layers(),
                                     SumOrder.NAME,
-                                    new ProfileReader().read().compute().cache(),
+                                    (hasInt8 ? CacheFormat.INT8 : CacheFormat.F16).label(),
                                     Integer.MAX_VALUE,
                                     input,
                                     next == null

@@ -37,7 +37,7 @@ class MixturePlanTest {
         JsonNode together = plan(MIXTURE, 0.2, "{'name': 'a', 'memory': '7M'}, {'name': 'b', 'memory': '7M'}");
         assertEquals("layers", together.path("chosen").asString());
         assertEquals(2, together.at("/layers/nodes").size());
-        JsonNode alone = plan(MIXTURE, 0.2, "{'name': 'a', 'memory': '7M'}");
+        JsonNode alone = plan(MIXTURE, 0.2, "{'name': 'a', 'memory': '6M'}");
         assertEquals("paged", alone.path("chosen").asString());
         assertEquals(0.5, alone.at("/paged/experts_in_memory").asDouble(), 0.1);
     }

@@ -209,6 +209,7 @@ public final class GroupChoice {
         }
         return new GroupFacts(
                 profile,
+                placing.memory(layout.model()),
                 endpoint.contact(),
                 layout,
                 nodes,

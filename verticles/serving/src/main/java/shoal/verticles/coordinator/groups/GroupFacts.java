@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.generate.GroupWork;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -33,6 +34,7 @@ import shoal.verticles.coordinator.placement.Placer;
  */
 record GroupFacts(
         Profile profile,
+        ContextMemory memory,
         Contact coordinator,
         GroupChoice.Layout layout,
         List<Result.Capabilities> nodes,
@@ -77,8 +79,7 @@ record GroupFacts(
 
     GroupQuestion question(Ways known) {
         Model model = cutModel();
-        var work = new GroupWork(
-                Placer.memory(model, profile), model.kind(), profile.compute().contextLength());
+        var work = new GroupWork(memory, model.kind(), profile.compute().contextLength());
         List<LayerWeights.Part> parts = model.shardParts();
         var stages = new ArrayList<GroupQuestion.Stage>();
         for (int i = 0; i < parts.size(); i++) {

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.generate.ModelDrafter;
 import shoal.bridge.generate.Siblings;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -54,7 +54,8 @@ public final class DraftModel implements AutoCloseable {
 
     /** Its weights and all its contexts. */
     static long memoryBytes(Gguf header, Profile.Compute compute) {
-        return Siblings.memoryBytes(header, CacheFormat.of(compute.cache()).type(), Scheduler.MOST_GUESSED_SEQUENCES);
+        return Siblings.memoryBytes(
+                header, CacheSetting.of(compute.cache()).withoutChoice().type(), Scheduler.MOST_GUESSED_SEQUENCES);
     }
 
     long memoryBytes() {
@@ -90,7 +91,7 @@ public final class DraftModel implements AutoCloseable {
                     new StageSettings(
                             kernels,
                             2 * DraftPolicy.MODEL_WINDOW,
-                            CacheFormat.of(compute.cache()).type()));
+                            CacheSetting.of(compute.cache()).withoutChoice().type()));
             opened.push(generator::close);
             try (var first = new ModelDrafter(generator, vocabulary, Sampling.GREEDY)) {
                 // Page faults and class loading would pass for its cost.

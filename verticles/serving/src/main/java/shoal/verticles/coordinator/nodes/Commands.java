@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.BooleanSupplier;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
@@ -23,9 +24,17 @@ import shoal.verticles.bus.CommandBus;
 public final class Commands {
     private final CommandBus bus;
     private final NodeId self;
+    private final BooleanSupplier int8Cache;
     private final Map<NodeId, Set<Promise<?>>> pending = new HashMap<>();
 
+    /** For commands that load and compute nothing. */
     public Commands(CommandBus bus, NodeId self) {
+        this(bus, self, () -> false);
+    }
+
+    /** @param int8Cache whether layers are to be loaded and run with an int8 KV cache */
+    public Commands(CommandBus bus, NodeId self, BooleanSupplier int8Cache) {
+        this.int8Cache = int8Cache;
         this.bus = bus;
         this.self = self;
     }
@@ -51,7 +60,8 @@ public final class Commands {
         var request = new Envelope.Request(UUID.randomUUID().toString(), self.toHex(), node.toHex(), command);
         Promise<T> answered = Promise.promise();
         pending.computeIfAbsent(node, _ -> new HashSet<>()).add(answered);
-        bus.request(node, EnvelopeCodec.write(request), timeout)
+        boolean opensLayers = command instanceof Command.LoadShard || command instanceof Command.ExecuteTask;
+        bus.request(node, EnvelopeCodec.write(request, opensLayers && int8Cache.getAsBoolean()), timeout)
                 .map(text -> switch (EnvelopeCodec.readReply(text)) {
                     case Envelope.Success success -> result.cast(success.result());
                     case Envelope.Failure failure ->

@@ -22,7 +22,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
@@ -57,6 +56,7 @@ import shoal.codec.serving.Coordinator;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.CacheChoice;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.nodes.Commands;
 import shoal.verticles.peer.Peers;
@@ -80,6 +80,7 @@ public final class Placer {
     private final Commands commands;
     private final CommandBus bus;
     private final Profile profile;
+    private final CacheChoice cache;
     private final Set<NodeId> privateNodes;
     private final IntSupplier neededContext;
     private final RoundTripBook roundTrips = new RoundTripBook();
@@ -92,6 +93,7 @@ public final class Placer {
 
     private volatile int longestContext;
     private Map<NodeId, Long> reviewed = Map.of();
+    private boolean reviewedInt8;
 
     /** @param neededContext as {@link Coordinator#neededContext} */
     public Placer(
@@ -100,7 +102,9 @@ public final class Placer {
             CommandBus bus,
             Commands commands,
             Profile profile,
+            CacheChoice cache,
             IntSupplier neededContext) {
+        this.cache = cache;
         this.neededContext = neededContext;
         this.bus = bus;
         this.vertx = vertx;
@@ -261,15 +265,16 @@ public final class Placer {
         return longestContext;
     }
 
-    /** Computes {@link #longestContext} anew if the nodes' memory has changed. */
+    /** Computes {@link #longestContext} anew if the nodes' memory or the KV cache's type has changed. */
     public void reviewContext(Model model, Collection<Result.Capabilities> working) {
         List<Result.Capabilities> nodes = List.copyOf(working);
         Map<NodeId, Long> memory =
                 nodes.stream().collect(Collectors.toMap(Result.Capabilities::node, node -> memoryFor(model, node)));
-        if (memory.equals(reviewed)) {
+        if (memory.equals(reviewed) && cache.isInt8() == reviewedInt8) {
             return;
         }
         reviewed = memory;
+        reviewedInt8 = cache.isInt8();
         int most = model.contextLength(profile.compute().contextLength());
         vertx.executeBlocking(
                         () -> model.embedder() != null
@@ -283,7 +288,7 @@ public final class Placer {
     private CutCosts costs(Model model, List<LayerWeights.Part> parts, int positions) {
         int wanted = MemoryAccount.wantedContext(
                 model.config().contextLength(), profile.compute().contextLength());
-        return memory(model, profile)
+        return memory(model)
                 .cuts(
                         parts.stream().map(LayerWeights.Part::layers).toList(),
                         Math.max(wanted, positions),
@@ -371,9 +376,8 @@ public final class Placer {
                         .collect(Collectors.toSet()));
     }
 
-    public static ContextMemory memory(Model model, Profile profile) {
-        CacheFormat format = CacheFormat.of(profile.compute().cache());
-        return new ContextMemory(model.config(), model.layout().in(format), format.type());
+    public ContextMemory memory(Model model) {
+        return cache.memory(model);
     }
 
     /** A plan with the memory of its stages, for people and programs. */
@@ -382,7 +386,7 @@ public final class Placer {
                 planned.model().name(), planned.parts(), planned.question(), planned.plan(), NodeId::toHex);
         report.put(
                 "memory",
-                memory(planned.model(), profile)
+                memory(planned.model())
                         .report(planned.parts(), planned.question().partBytes(), planned.plan(), planned.context()));
         report.put("context", planned.context());
         report.put(

@@ -7,7 +7,6 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
@@ -18,16 +17,19 @@ import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.serving.LayerHolders;
 import shoal.codec.serving.Pipeline;
 import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.CacheChoice;
 import shoal.verticles.coordinator.model.Model;
 
 /** Finds the nodes that could read a model's prompts, in their reports. One event loop. */
 public final class Readers {
     private final Model model;
     private final Profile profile;
+    private final CacheChoice choice;
     private final CacheShape cache;
     private final Set<Integer> bound;
 
-    public Readers(Model model, Profile profile) {
+    public Readers(Model model, Profile profile, CacheChoice choice) {
+        this.choice = choice;
         this.model = model;
         this.profile = profile;
         cache = model.layout().cache(model.config().allLayers(), CacheType.F16);
@@ -55,7 +57,7 @@ public final class Readers {
                         .forEach(layers -> holders.add(new LayerHolders.Holder(node.contact(), layers, speed)));
             }
         }
-        CacheShape shape = CacheFormat.of(profile.compute().cache()).applyTo(cache);
+        CacheShape shape = choice.format(model).applyTo(cache);
         return new LayerHolders(
                 holders,
                 (double) shape.bytesPerPosition() / shape.layers(),

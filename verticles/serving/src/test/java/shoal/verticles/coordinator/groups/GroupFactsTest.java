@@ -14,6 +14,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import shoal.bridge.generate.ContextMemory;
+import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -85,7 +87,14 @@ class GroupFactsTest {
         var layout = new GroupChoice.Layout(
                 model, model.shardRanges(), List.of(nodes.getFirst().node()), 1);
         var lessons = new GroupFacts.Lessons(busy, Map.of(), Map.of(), older);
-        return new GroupFacts(reader.read(), COORDINATOR, layout, nodes, reports, lessons)
+        return new GroupFacts(
+                        reader.read(),
+                        ContextMemory.of(model.layout(), CacheFormat.F16),
+                        COORDINATOR,
+                        layout,
+                        nodes,
+                        reports,
+                        lessons)
                 .question(new GroupFacts.Ways(LinkTimes.LOCAL, roundTrips, Map.of(), Map.of()));
     }
 

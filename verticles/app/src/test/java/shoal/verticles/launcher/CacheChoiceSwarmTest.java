@@ -1,0 +1,89 @@
+package shoal.verticles.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+
+/** A swarm's nodes keep one type of KV cache, which follows what all of them can do. */
+@Timeout(300)
+class CacheChoiceSwarmTest {
+    /** So hot a sampling takes another token at the least change of the logits. It never ends a story. */
+    private static final Sampling HOT = new Sampling(2f, 0, 1, 0, 42).banning(Set.of(2));
+
+    private static final int TOKENS = 240;
+
+    @TempDir
+    Path directory;
+
+    @Test
+    void aNodeWithoutInt8ChangesAllAndItsLossChangesNothing() throws Exception {
+        try (var swarm = new SmallSwarm(directory)) {
+            swarm.start(Role.NODE, "first");
+            swarm.start(Role.COORDINATOR, "coordinator");
+            swarm.awaitReady("first");
+            swarm.node("far", 25);
+            swarm.log.awaitLine(swarm.id("far").toShortHex() + " stands by for layers 0-7");
+            swarm.assertAnswers(TOKENS, HOT, () -> {});
+            assertPlans(swarm, "int8");
+
+            swarm.node("floats", 60, "compute.cache=f16");
+            swarm.log.awaitLine("layers 0-7: the KV cache is f16 from now on");
+            swarm.awaitReady("first");
+            swarm.cache = CacheFormat.F16;
+            swarm.assertAnswers(TOKENS, HOT, () -> {});
+            assertPlans(swarm, "f16");
+
+            // The spare was loaded with int8.
+            swarm.stop("floats");
+            swarm.assertAnswers(TOKENS, HOT, () -> swarm.end("first"));
+            List<String> lines = swarm.log.rest();
+            assertTrue(
+                    lines.stream().noneMatch(line -> line.matches(".*(takes no copies|may differ).*")),
+                    lines::toString);
+
+            swarm.node("floats", 60);
+            swarm.log.awaitLine("layers 0-7: the KV cache is int8 from now on");
+            swarm.awaitReady("far");
+            swarm.cache = CacheFormat.INT8;
+            swarm.assertAnswers(TOKENS, HOT, () -> {});
+        }
+    }
+
+    @Test
+    void aRunningAnswerKeepsItsCache() throws Exception {
+        try (var swarm = new SmallSwarm(directory)) {
+            swarm.node("first", 15);
+            swarm.start(Role.COORDINATOR, "coordinator");
+            swarm.awaitReady("first");
+            var joining = new FutureTask<>(() -> {
+                swarm.node("floats", 60, "compute.cache=f16");
+                return true;
+            });
+            swarm.assertAnswers(TOKENS, HOT, () -> Thread.ofPlatform().start(joining));
+            joining.get();
+            swarm.log.awaitLine("layers 0-7: the KV cache is f16 from now on");
+        }
+    }
+
+    private static void assertPlans(SmallSwarm swarm, String cache) {
+        Object memory = swarm.bus("coordinator")
+                .ask(Addresses.PLAN, new Local.AskPlan(null))
+                .await()
+                .report()
+                .get("memory");
+        assertEquals(cache, ((Map<?, ?>) ((List<?>) memory).getFirst()).get("cache_type"));
+    }
+}
