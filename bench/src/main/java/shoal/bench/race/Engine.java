@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KernelChoice;
@@ -56,7 +57,7 @@ final class Engine implements AutoCloseable {
     }
 
     /** @param provider of kernels, auto for the fastest */
-    static Engine open(Path model, String provider, int threads, int context, CacheFormat cache) throws IOException {
+    static Engine open(Path model, String provider, int threads, int context, CacheSetting setting) throws IOException {
         long started = System.nanoTime();
         ModelFile file = ModelFile.open(model);
         var settings = new KernelSettings(provider.equals("auto") ? null : provider, threads);
@@ -64,6 +65,9 @@ final class Engine implements AutoCloseable {
                 ? CachedWeights.open(threads)
                 : KernelChoice.of(settings).provider().open(settings);
         var config = Architectures.config(file.header());
+        CacheFormat cache = setting.format(
+                Architectures.layout(file.header()),
+                CacheFormat.allowInt8(kernels) && Architectures.prefersInt8(file.header()));
         Stage stage = Architectures.open(
                 file,
                 new LayerRange(0, config.layers() - 1),
@@ -76,8 +80,12 @@ final class Engine implements AutoCloseable {
         return loadSeconds;
     }
 
+    /** Their name, and the cache type unless it is f16. */
     String kernels() {
-        return kernels.name();
+        return kernels.name()
+                + (stage.cacheFormat() == CacheFormat.F16
+                        ? ""
+                        : " " + stage.cacheFormat().label());
     }
 
     /** The share of the file that this process has seen in pages of 2 MiB until now. */

@@ -17,7 +17,7 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.ProcessMemory;
 import shoal.bench.report.Report;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.Recipe;
 import shoal.bridge.model.ModelFile;
@@ -57,6 +57,13 @@ public final class EngineCommand extends BenchCommand {
     private List<String> like = new ArrayList<>();
 
     @Option(
+            names = "--layers",
+            paramLabel = "N",
+            description =
+                    "Give the random models only so many layers, where the memory holds no whole one for each engine.")
+    private @Nullable Integer layers;
+
+    @Option(
             names = "--types",
             split = ",",
             paramLabel = "TYPE",
@@ -89,7 +96,7 @@ public final class EngineCommand extends BenchCommand {
     @Option(
             names = "--cache-types",
             split = ",",
-            defaultValue = "f16",
+            defaultValue = CacheSetting.DEFAULT,
             paramLabel = "TYPE",
             description = "Shoal's KV caches, one row for each (default: ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
@@ -171,7 +178,7 @@ public final class EngineCommand extends BenchCommand {
             throw new IllegalArgumentException("--depth is " + depth + "; it must be 0 or more.");
         }
         List<LlamaBench> rivals = rivals();
-        List<CacheFormat> caches = cacheTypes.stream().map(CacheFormat::of).toList();
+        List<CacheSetting> caches = cacheTypes.stream().map(CacheSetting::of).toList();
         if (!asFor.isEmpty()) {
             return predict();
         }
@@ -249,7 +256,7 @@ public final class EngineCommand extends BenchCommand {
         return report;
     }
 
-    private Report measureSteps(List<LlamaBench> rivals, List<CacheFormat> caches)
+    private Report measureSteps(List<LlamaBench> rivals, List<CacheSetting> caches)
             throws IOException, InterruptedException {
         var sizes = new TreeSet<>(steps);
         if (sizes.first() < 1) {
@@ -264,7 +271,7 @@ public final class EngineCommand extends BenchCommand {
         for (Entry entry : entries(report)) {
             for (int count : threads) {
                 for (String provider : kernels) {
-                    for (CacheFormat type : caches) {
+                    for (CacheSetting type : caches) {
                         race.run(entry.model(), provider, type, count, behind);
                     }
                 }
@@ -318,7 +325,13 @@ public final class EngineCommand extends BenchCommand {
         for (String shape : shapes) {
             for (String name : types.isEmpty() ? TYPES : types) {
                 FileType type = FileType.of(name);
-                Path file = RandomModels.get(cache, shape, type, EngineCommand::progress);
+                Recipe recipe = Recipe.of(shape);
+                if (layers != null) {
+                    Bounds.requireRange("--layers", layers, 1, recipe.layers());
+                    recipe = recipe.withLayers(layers);
+                    report.setting("layers", layers);
+                }
+                Path file = RandomModels.get(cache, recipe, type, EngineCommand::progress);
                 entries.add(new Entry(RacedModel.of(shapes.size() == 1 ? type.name() : shape + " " + type, file), 0));
             }
         }

@@ -13,7 +13,7 @@ import java.util.StringJoiner;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
 import shoal.bench.report.Spread;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 
 /** Lets Shoal and its peers take turns on one model after another, and writes rows, ratios and their ranges to a report. */
 final class EngineRace {
@@ -29,7 +29,7 @@ final class EngineRace {
     /** What all races of a run share; prompt and generate count tokens. */
     record Settings(
             List<String> kernels,
-            List<CacheFormat> caches,
+            List<CacheSetting> caches,
             List<LlamaBench> rivals,
             int prompt,
             int generate,
@@ -85,7 +85,7 @@ final class EngineRace {
         var theirs = new LinkedHashMap<String, Runs>();
         try {
             for (String kernels : settings.kernels()) {
-                for (CacheFormat cache : settings.caches()) {
+                for (CacheSetting cache : settings.caches()) {
                     ShoalSide side = ShoalSide.start(
                             model.file(),
                             kernels,

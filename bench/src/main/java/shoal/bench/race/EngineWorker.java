@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import shoal.bench.report.ProcessMemory;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 
 /**
  * Shoal's side of the race in a process of its own: opens a model, then measures what it is told on standard input, one line each:
@@ -26,7 +26,7 @@ public final class EngineWorker {
                         arguments[1],
                         Integer.parseInt(arguments[2]),
                         Integer.parseInt(arguments[3]),
-                        CacheFormat.of(arguments[4]));
+                        CacheSetting.of(arguments[4]));
                 var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
             System.out.println(engine.loadSeconds() + " " + engine.kernels());
             for (String line = in.readLine(); line != null; line = in.readLine()) {

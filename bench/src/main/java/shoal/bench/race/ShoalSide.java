@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 import shoal.verticles.cli.Relaunch;
 
 /** An {@link EngineWorker} and how one talks to it. */
@@ -19,7 +19,7 @@ public final class ShoalSide implements AutoCloseable {
     private final double loadSeconds;
     private final String kernels;
 
-    private ShoalSide(Process process, CacheFormat cache) throws IOException {
+    private ShoalSide(Process process) throws IOException {
         this.process = process;
         in = new PrintStream(process.getOutputStream(), true, StandardCharsets.UTF_8);
         out = process.inputReader(StandardCharsets.UTF_8);
@@ -29,15 +29,16 @@ public final class ShoalSide implements AutoCloseable {
         }
         int space = first.indexOf(' ');
         loadSeconds = Double.parseDouble(first.substring(0, space));
-        kernels = first.substring(space + 1) + (cache == CacheFormat.F16 ? "" : " " + cache.label());
+        kernels = first.substring(space + 1);
     }
 
     /** Starts it, and waits until the model is open. */
     public static ShoalSide start(Path model, String kernels, int threads, int context) throws IOException {
-        return start(model, kernels, threads, context, CacheFormat.F16);
+        return start(model, kernels, threads, context, CacheSetting.AUTO);
     }
 
-    static ShoalSide start(Path model, String kernels, int threads, int context, CacheFormat cache) throws IOException {
+    static ShoalSide start(Path model, String kernels, int threads, int context, CacheSetting cache)
+            throws IOException {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(Relaunch.FLAGS);
@@ -48,8 +49,8 @@ public final class ShoalSide implements AutoCloseable {
                 kernels,
                 String.valueOf(threads),
                 String.valueOf(context),
-                cache.name()));
-        return new ShoalSide(new ProcessBuilder(command).start(), cache);
+                cache.label()));
+        return new ShoalSide(new ProcessBuilder(command).start());
     }
 
     /** How long opening the model took. */

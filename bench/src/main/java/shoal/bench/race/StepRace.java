@@ -8,7 +8,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.CacheSetting;
 
 /**
  * Times whole steps of a few tokens, such as those that verify a draft. Shoal computes the logits of all tokens behind a short prompt.
@@ -24,7 +24,7 @@ record StepRace(
     private static final long WARM_UP_NANOS = 8_000_000_000L;
     private static final int MOST_WARM_UPS = 20;
 
-    void run(RacedModel model, String kernels, CacheFormat cache, int threads, int depth)
+    void run(RacedModel model, String kernels, CacheSetting cache, int threads, int depth)
             throws IOException, InterruptedException {
         if ((long) depth + sizes.last() > model.contextLength()) {
             throw new IllegalArgumentException(model.name() + " has a context of " + model.contextLength()
