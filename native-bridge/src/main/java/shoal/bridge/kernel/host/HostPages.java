@@ -60,6 +60,12 @@ final class HostPages implements BlockPool<HostPages.Page> {
         }
     }
 
+    /** A slab's end would lie in small pages, so it is rounded up where that wastes little. */
+    private static long inLargePages(long bytes) {
+        long rounded = Math.ceilDiv(bytes, LargePages.BYTES) * LargePages.BYTES;
+        return rounded - bytes <= bytes / 16 ? rounded : bytes;
+    }
+
     private static final class Slab {
         private final Arena arena = Arena.ofShared();
         private final Deque<Page> free = new ArrayDeque<>();
@@ -68,7 +74,7 @@ final class HostPages implements BlockPool<HostPages.Page> {
             long bytes = pages * pageBytes;
             // Whole pages travel to the helpers of a group, so none may hold what the process has freed.
             MemorySegment memory = bytes >= LargePages.BYTES && NativeAccess.isAllowed()
-                    ? UntouchedMemory.allocate(bytes, arena).fill((byte) 0)
+                    ? UntouchedMemory.allocate(inLargePages(bytes), arena).fill((byte) 0)
                     : arena.allocate(bytes, 64);
             for (int i = 0; i < pages; i++) {
                 free.addLast(new Page(this, memory.asSlice(i * pageBytes, pageBytes)));
