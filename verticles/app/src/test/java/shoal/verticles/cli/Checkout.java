@@ -28,7 +28,7 @@ public final class Checkout {
     static final String SPLIT = "--set=coordinator.nodes=2";
 
     /** Five of the bundled model's eight layers fit. Without such a limit, the speeds that a busy computer shows may undo a split. */
-    static final String FIVE_LAYERS = "--set=compute.memoryBytes=5000000";
+    static final String FIVE_LAYERS = "--set=compute.memoryBytes=4470000";
 
     /** The tests of the README's promises give roles the flags of users too. */
     private static final boolean IS_PROMISE = Boolean.getBoolean("shoal.promise");

@@ -87,6 +87,7 @@ final class EarlierVersionIT {
                             "Once upon a time number 0",
                             "--tokens",
                             "40",
+                            "--cache-type=f16",
                             "--temperature",
                             "0",
                             "--json")

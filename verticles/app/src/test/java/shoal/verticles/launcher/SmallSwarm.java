@@ -57,11 +57,11 @@ final class SmallSwarm implements AutoCloseable {
     static final Path MODEL =
             Path.of(System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf");
 
-    /** A layer and its keys and values take 0.9 MB, and either end 0.3 MB more. */
-    static final String ONE_END = "compute.memoryBytes=1400000";
+    /** A layer and its keys and values take 0.8 MB, and either end 0.3 MB more. */
+    static final String ONE_END = "compute.memoryBytes=1290000";
 
-    static final String BOTH_ENDS = "compute.memoryBytes=2600000";
-    static final String FIVE_LAYERS = "compute.memoryBytes=5000000";
+    static final String BOTH_ENDS = "compute.memoryBytes=2390000";
+    static final String FIVE_LAYERS = "compute.memoryBytes=4470000";
 
     final CapturedLog log = new CapturedLog();
 
