@@ -87,7 +87,7 @@ final class ComputeOptions {
         return open(model, _ -> true, positions);
     }
 
-    /** @param allowsInt8 as for {@link LocalModel#open}. A model also keeps F16 for the prefixes that were made with that */
+    /** @param allowsInt8 as for {@link LocalModel#open} */
     LocalModel open(FoundModel model, Predicate<Gguf> allowsInt8, Positions positions) throws IOException {
         LocalModel opened = LocalModel.open(
                 environment,
@@ -96,8 +96,7 @@ final class ComputeOptions {
                 threads,
                 KernelSettings.deviceLayers(deviceLayers),
                 CacheSetting.of(cacheType),
-                header -> (model.arrival() != null || !new MadePrefixes(environment).needF16(header, model.path()))
-                        && allowsInt8.test(header),
+                allowsInt8,
                 maxContext(),
                 (header, tokenizer, cache) -> {
                     int trained = Architectures.config(header).contextLength();

@@ -73,7 +73,7 @@ public final class LocalModel implements AutoCloseable {
      * As above, if a look at the metadata and the tokenizer finds nothing against it. Only then do the tensors of an arriving model travel.
      *
      * @param deviceLayers how many layers devices take, or {@link SplitKernels#AS_MANY_AS_FIT}
-     * @param allowsInt8 is asked if auto would mean int8 for this model
+     * @param allowsInt8 is asked if auto would mean int8 for this model, and it has no prefixes that were made with F16
      * @param maxContext most positions of a sequence; the model's own limit if that is less
      */
     static LocalModel open(
@@ -98,8 +98,10 @@ public final class LocalModel implements AutoCloseable {
             Architectures.requireGenerator(header); // An unsupported model is reported first.
             HeaderCheck.requireWhole(header);
             Tokenizer tokenizer = Tokenizers.of(header);
-            boolean choosesInt8 =
-                    setting.named() == null && Architectures.prefersInt8(header) && allowsInt8.test(header);
+            boolean choosesInt8 = setting.named() == null
+                    && Architectures.prefersInt8(header)
+                    && (arrival != null || !new MadePrefixes(environment).needF16(header, model.path()))
+                    && allowsInt8.test(header);
             CacheFormat cache = setting.format(Architectures.layout(header), choosesInt8);
             long expertBytes = check.expertBytes(header, tokenizer, cache);
             kernels = kernels(kernelName, expertBytes > 0 || setting.needsProcessor(), threads, deviceLayers);
