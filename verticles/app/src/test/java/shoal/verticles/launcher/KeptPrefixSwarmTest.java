@@ -92,7 +92,8 @@ class KeptPrefixSwarmTest {
             first = post();
             assertEquals(0, cached(first));
             log.awaitLine("layers 0-\\d+: a prefix of " + KEPT + " tokens is kept on the disk");
-            readsForOthers(swarm.bootstrap());
+            readsForOthers(swarm.bootstrap(), CacheFormat.INT8);
+            readsForOthers(swarm.bootstrap(), CacheFormat.F16);
         }
         try (var _ = swarm(2, "a", "b")) {
             JsonNode again = post();
@@ -181,7 +182,7 @@ class KeptPrefixSwarmTest {
     }
 
     /** The rendezvous passes the question on. The asker is declared slow, so that the choice does not depend on a clock. */
-    private void readsForOthers(Endpoint rendezvous) throws IOException {
+    private void readsForOthers(Endpoint rendezvous, CacheFormat cache) throws IOException {
         Vertx vertx = Vertx.vertx();
         QuicEndpoint client = Blocking.await(QuicEndpoint.open(
                 vertx,
@@ -190,20 +191,20 @@ class KeptPrefixSwarmTest {
         try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
-                var generator = LocalGenerator.open(file, StageSettings.of(kernels, 2 * KEPT, CacheFormat.INT8))) {
+                var generator = LocalGenerator.open(file, StageSettings.of(kernels, 2 * KEPT, cache))) {
             var request = GenerationRequest.of(
-                    PROMPT.stream().mapToInt(Integer::intValue).toArray(), 4, Sampling.GREEDY);
+                    PROMPT.stream().mapToInt(Integer::intValue).toArray(), 4, Sampling.GREEDY.withLogprobs(1));
             var expected = new ArrayList<LocalGenerator.Token>();
             generator.generate(request, expected::add);
             for (Hash256 root :
                     List.of(new FileHasher(BlockHasher.plain()).hash(model).piecesRoot(), Hash256.ZERO)) {
                 var outcomes = new ArrayList<RemotePrefill.Outcome>();
-                var kind = new StateKind(root, StageHost.orderOf(kernels), "int8");
+                var kind = new StateKind(root, StageHost.orderOf(kernels), cache.label());
                 generator.takePromptsFrom(new RemotePrefill(
                                 () -> client.connect(rendezvous),
                                 generator.onlyStage(),
                                 () -> kind,
-                                CacheFormat.INT8,
+                                cache,
                                 outcomes::add)
                         .assuming(Duration.ofSeconds(1)));
                 var heard = new ArrayList<LocalGenerator.Token>();

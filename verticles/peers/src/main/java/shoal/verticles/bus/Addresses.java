@@ -374,7 +374,7 @@ public final class Addresses {
     public static final Ask<Boolean, SpareBackups> SPARE_BACKUPS = new Ask<>("local.spare-backups");
 
     /** The inference stage answers, if all layers of the model with this root are open. */
-    public static final Ask<Hash256, WholeModel> WHOLE_MODEL = new Ask<>("local.whole-model");
+    public static final Ask<Local.AskWholeModel, WholeModel> WHOLE_MODEL = new Ask<>("local.whole-model");
 
     private Addresses() {}
 

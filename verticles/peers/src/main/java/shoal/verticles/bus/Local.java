@@ -1182,6 +1182,9 @@ public sealed interface Local {
             @Nullable Hash256 hashOut,
             String trouble) {}
 
+    /** @param int8 whether its stages are to compute with an int8 KV cache, whichever the swarm uses */
+    record AskWholeModel(Hash256 model, boolean int8) implements Local {}
+
     /** @param int8 whether the command's sender asks for an int8 KV cache, which counts where compute.cache is auto */
     record WithCache<C extends Command>(C command, boolean int8) implements Local {}
 }

@@ -151,7 +151,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         bus.answerLocally(Addresses.CLOSE_STAGE, this::closeStage);
         bus.answerLocally(Addresses.EXECUTE_TASK, this::executeTask);
         var sharing = new StageSharing(compute, host);
-        bus.answerLocally(Addresses.WHOLE_MODEL, model -> Future.succeededFuture(sharing.whole(model)));
+        bus.answerLocally(Addresses.WHOLE_MODEL, sharing::whole);
         bus.answerLocally(Addresses.STAGE_SESSIONS, wish -> {
             Member member = members.get(new Key(wish.pipeline(), wish.stage()));
             return member == null || !member.task().coordinator().id().equals(wish.coordinator())

@@ -414,6 +414,17 @@ public final class StageHost implements AutoCloseable {
                 .toList();
     }
 
+    /** The same layers for a prompt that another machine goes on with, in the KV cache that gives its bits. On the computing thread. */
+    Stage withCache(Stage stage, boolean int8) {
+        if (!isOpen(stage)) {
+            throw CommandException.notLoaded();
+        }
+        CacheFormat format = int8 && CacheFormat.allowInt8(kernels)
+                ? CacheSetting.AUTO.format(stage.layout(), true)
+                : cacheSetting.format(stage.layout(), false);
+        return format == stage.cacheFormat() ? stage : sections.twin(stage, memory.settings(kernels, format));
+    }
+
     /** Replaces a stage by one of the same weights, whose KV cache follows this wish. Nothing may run on it. On the computing thread. */
     synchronized void reopen(Stage stage, boolean int8) {
         if (open.stream().filter(known -> known.stage() == stage).findFirst().orElse(null) instanceof Open old) {

@@ -41,6 +41,18 @@ final class StageSections {
         return null;
     }
 
+    /** All layers of a stage with another type of KV cache. It is opened once, and closes with that stage. */
+    Stage twin(Stage whole, StageSettings settings) {
+        for (Map.Entry<Stage, Stage> known : wholes.entrySet()) {
+            if (known.getValue() == whole && known.getKey().cacheFormat() == settings.cacheFormat()) {
+                return known.getKey();
+            }
+        }
+        Stage twin = Architectures.open(whole.source(), whole.range(), settings);
+        wholes.put(twin, whole);
+        return twin;
+    }
+
     /** The stage that this is a section of, or else the stage itself. */
     Stage wholeOf(Stage stage) {
         return wholes.getOrDefault(stage, stage);

@@ -1,5 +1,6 @@
 package shoal.verticles.inferencestage;
 
+import io.vertx.core.Future;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
@@ -11,8 +12,8 @@ import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.SharedStage;
 import shoal.bridge.prefix.StageSessions;
 import shoal.bridge.prefix.WholeModel;
-import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
+import shoal.verticles.bus.Local;
 
 /** Lets other verticles use this node's stages between micro-batches. */
 final class StageSharing {
@@ -24,11 +25,16 @@ final class StageSharing {
         this.host = host;
     }
 
-    WholeModel whole(Hash256 model) {
-        List<Stage> stages = host.allLayersOf(model);
+    Future<WholeModel> whole(Local.AskWholeModel wish) {
+        List<Stage> stages = host.allLayersOf(wish.model());
         if (stages.isEmpty() || stages.getLast().pooling() != null) {
             throw new CommandException("it does not have all layers of this model");
         }
+        return compute.runNext(() -> whole(
+                stages.stream().map(stage -> host.withCache(stage, wish.int8())).toList()));
+    }
+
+    private WholeModel whole(List<Stage> stages) {
         return new WholeModel(
                 stages.stream()
                         .<SharedStage>map(stage -> new Turns(stage, false))

@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import shoal.codec.base.Bounds;
+import shoal.codec.internal.wire.Extension;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
@@ -48,6 +49,11 @@ final class PrefillLine implements AutoCloseable {
 
     private void onStream(Consumer<FrameStream> action) {
         stream.onSuccess(open -> open.context().runOnContext(_ -> action.accept(open)));
+    }
+
+    /** Whether the other end has answered, and is of 0.6 or later. */
+    boolean knowsInt8() {
+        return stream.succeeded() && stream.result().peer().has(Extension.KV);
     }
 
     void send(PrefillMessage message) {

@@ -25,6 +25,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
@@ -87,7 +88,7 @@ public final class PrefillVerticle extends VerticleBase {
     private final class Session {
         private final FrameStream stream;
         private final Semaphore room = new Semaphore(MOST_UNSENT);
-        private @Nullable WholeModel offered;
+        private @Nullable Hash256 offered;
         private @Nullable FrameStream onward;
         private @Nullable Future<?> answered;
         private int probes;
@@ -129,7 +130,7 @@ public final class PrefillVerticle extends VerticleBase {
                 pass(frame, stream, onward);
                 return;
             }
-            WholeModel model = offered;
+            Hash256 model = offered;
             switch (PrefillMessage.of(frame)) {
                 case PrefillMessage.Ask ask when answered == null -> ask(ask);
                 case PrefillMessage.AskProbe probe
@@ -153,9 +154,9 @@ public final class PrefillVerticle extends VerticleBase {
                 return Future.failedFuture(reading ? "it reads another prompt" : "it reads no prompts for others");
             }
             String own = order;
-            return bus.ask(Addresses.WHOLE_MODEL, model)
+            return bus.ask(Addresses.WHOLE_MODEL, new Local.AskWholeModel(model, false))
                     .compose(whole -> speed(model, whole).compose(nanos -> {
-                        offered = whole;
+                        offered = model;
                         var kind = new StateKind(
                                 model,
                                 own,
@@ -189,7 +190,7 @@ public final class PrefillVerticle extends VerticleBase {
             }
         }
 
-        private void read(PrefillMessage.Read read, WholeModel model) {
+        private void read(PrefillMessage.Read read, Hash256 model) {
             offered = null;
             if (reading) {
                 stream.refuse(ErrorCode.BUSY, "it reads another prompt");
@@ -198,7 +199,10 @@ public final class PrefillVerticle extends VerticleBase {
             reading = true;
             vertx.cancelTimer(idleTimer);
             long begun = System.nanoTime();
-            worker.executeBlocking(() -> compute(read, model), false)
+            bus.ask(
+                            Addresses.WHOLE_MODEL,
+                            new Local.AskWholeModel(model, read.cache().equals(CacheFormat.INT8.label())))
+                    .compose(whole -> worker.executeBlocking(() -> compute(read, whole), false))
                     .onComplete(_ -> {
                         reading = false;
                         idleTimer = vertx.setTimer(TIMEOUT.toMillis(), _ -> stream.reset());

@@ -125,9 +125,7 @@ public final class RemotePrefill implements PromptSource {
             if (!offer.kind().model().equals(kind.get().model()) || offer.mostTokens() < tokens.length) {
                 throw new IOException("it takes only " + offer.mostTokens() + " tokens of its model");
             }
-            // Shoal 0.5 and earlier cannot send int8.
-            CacheFormat type =
-                    sent == CacheFormat.INT8 && !offer.kind().cache().equals(sent.label()) ? CacheFormat.F16 : sent;
+            CacheFormat type = sent == CacheFormat.INT8 && !line.knowsInt8() ? CacheFormat.F16 : sent;
             PrefillChoice choice = choose(
                     line, offer, tokens.length, here, PrefillReceiver.bytes(own.shape(), type, tokens.length), until);
             String reader = "node " + offer.reader().toShortHex();
@@ -144,7 +142,11 @@ public final class RemotePrefill implements PromptSource {
                                 choice.remoteNanos() / 1e9)));
                 return;
             }
-            exact = offer.kind().equals(kind.get()) && type == CacheFormat.of(own.shape());
+            // A CPU that is asked for int8 computes in int8, whatever it offers.
+            exact = type == CacheFormat.of(own.shape())
+                    && (type == CacheFormat.INT8
+                            ? offer.kind().order().equals(kind.get().order())
+                            : offer.kind().equals(kind.get()));
             long begun = System.nanoTime();
             line.send(new PrefillMessage.Read(
                     type.label(), Arrays.stream(tokens).boxed().toList()));
