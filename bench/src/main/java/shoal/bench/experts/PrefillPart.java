@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.bench.report.Report;
 import shoal.bridge.generate.PromptSource;
 import shoal.bridge.hash.BlockHashers;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
@@ -83,7 +82,7 @@ final class PrefillPart implements Part {
                                     () -> client.connect(node),
                                     local.stage(),
                                     () -> local.kind(root),
-                                    CacheFormat.F16,
+                                    local.stage().cacheFormat(),
                                     told),
                             setup,
                             report);
