@@ -89,13 +89,17 @@ class Int8AttentionTest {
     void neitherKernelsNorChunksNorThreadsChangeABit(String name, Op.Scores rule, double allowed, float[] rows) {
         float[] oracle = attend("scalar", 1, CacheFormat.INT8, rule, rows, TOKENS);
         for (int chunk : new int[] {1, 7, 555}) {
-            assertArrayEquals(
-                    oracle, attend("cpu", 3, CacheFormat.INT8, rule, rows, chunk), name + ", chunks of " + chunk);
+            for (String kernels : new String[] {"cpu", "vector"}) {
+                assertArrayEquals(
+                        oracle,
+                        attend(kernels, 3, CacheFormat.INT8, rule, rows, chunk),
+                        name + ", " + kernels + ", chunks of " + chunk);
+            }
         }
     }
 
     @ParameterizedTest
-    @CsvSource({"cpu, 64", "cpu, 128", "scalar, 64", "scalar, 128"})
+    @CsvSource({"cpu, 64", "cpu, 128", "vector, 64", "vector, 128", "scalar, 64", "scalar, 128"})
     void whatIsNoNumberShowsOnlyFromItsPositionOn(String kernels, int column) {
         float[] rows = Arrays.copyOf(rows((x, _, _) -> x), 100 * WIDTH);
         float[] expected = attend(kernels, 1, CacheFormat.INT8, PLAIN, rows, 100);

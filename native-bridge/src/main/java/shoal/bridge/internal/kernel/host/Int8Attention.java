@@ -2,7 +2,6 @@ package shoal.bridge.internal.kernel.host;
 
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.CacheShape;
@@ -22,7 +21,8 @@ public final class Int8Attention {
     public static final int SEGMENT = 512;
 
     private static final int PAGE = CacheShape.PAGE_POSITIONS;
-    private static final int RUN = 4 * PAGE;
+    private static final int RUN = LevelProducts.RUN;
+    private static final int TOGETHER = LevelProducts.TOGETHER;
 
     /** AVX2 adds two neighbouring products in 16 bits, so this bounds the sum of two levels too. Rounded, 128 * 255 fits. */
     private static final float QUERY_LEVELS = 127;
@@ -36,10 +36,11 @@ public final class Int8Attention {
     private static final class Query {
         final float[] rotated = new float[Int8Page.LARGEST_HEAD];
         final float[] levels = new float[Int8Page.LARGEST_HEAD];
-        final float[] scores = new float[RUN];
+        final float[] weights = new float[RUN];
         final PartialSoftmax segment = new PartialSoftmax();
         final PartialSoftmax whole = new PartialSoftmax();
         float scale;
+        float weightScale;
         int first;
         int end;
 
@@ -50,12 +51,15 @@ public final class Int8Attention {
 
     private final LevelProducts products;
     private final List<Query> known = new ArrayList<>();
+    private final List<Query> seeing = new ArrayList<>();
     private final float[] row = new float[Int8Page.LARGEST_HEAD];
     private final float[] anchors = new float[RUN / PAGE * Int8Page.LARGEST_HEAD];
     private final float[] lanes = new float[SumOrder.LANES];
     private final float[] scales = new float[RUN];
     private final float[] multiples = new float[RUN];
-    private final float[] weights = new float[RUN];
+    private final float[][] factors = new float[TOGETHER][];
+    private final float[][] results = new float[TOGETHER][];
+    private final float[][] values = new float[TOGETHER][Int8Page.LARGEST_HEAD];
     private float[] levels = new float[0];
     private int size;
 
@@ -81,16 +85,20 @@ public final class Int8Attention {
             for (int page = Math.max(first, start); page < Math.min(end, start + RUN); page += PAGE) {
                 loadKeys(block, page);
             }
+            seeing.clear();
             for (Query query : queries) {
-                score(query, block.rule().softCap() * Exponential.LOG2_E);
+                if (query.sees(start, RUN)) {
+                    seeing.add(query);
+                }
+            }
+            for (int i = 0; i < seeing.size(); i += TOGETHER) {
+                score(i, Math.min(TOGETHER, seeing.size() - i), block.rule().softCap() * Exponential.LOG2_E);
             }
             for (int page = Math.max(first, start); page < Math.min(end, start + RUN); page += PAGE) {
                 loadValues(block, page);
             }
-            for (Query query : queries) {
-                if (query.sees(start, RUN)) {
-                    addRun(query, start);
-                }
+            for (int i = 0; i < seeing.size(); i += TOGETHER) {
+                addRun(i, Math.min(TOGETHER, seeing.size() - i), start);
             }
         }
         for (int i = 0; i < queries.size(); i++) {
@@ -146,58 +154,74 @@ public final class Int8Attention {
         }
     }
 
-    /** The anchors meet the query before its rounding, since they may be far larger than the rest of a key. */
-    private void score(Query query, float cap) {
-        float[] scores = query.scores;
-        products.multiply(query.levels, levels, size, RUN, scores);
-        for (int page = 0; page < RUN / PAGE; page++) {
-            float ofAnchor = products.dot(query.rotated, anchors, page * size, size, lanes);
-            for (int p = page * PAGE; p < (page + 1) * PAGE; p++) {
-                scores[p] = Math.fma(scores[p] * query.scale, scales[p], multiples[p] * ofAnchor);
+    /** Leaves each query's scores of the run in its weights. */
+    private void score(int first, int count, float cap) {
+        for (int i = 0; i < count; i++) {
+            factors[i] = seeing.get(first + i).levels;
+            results[i] = seeing.get(first + i).weights;
+        }
+        multiply(count, size, RUN, results);
+        for (int i = 0; i < count; i++) {
+            Query query = seeing.get(first + i);
+            float[] scores = query.weights;
+            for (int page = 0; page < RUN / PAGE; page++) {
+                // The anchors meet the query before its rounding, since they may be far larger than the rest of a key.
+                float ofAnchor = products.dot(query.rotated, anchors, page * size, size, lanes);
+                products.score(scores, page * PAGE, query.scale, scales, ofAnchor, multiples);
+            }
+            for (int p = 0; p < RUN && cap != 0; p++) {
+                scores[p] = cap * Exponential.tanh(scores[p] / cap);
             }
         }
-        for (int p = 0; p < RUN && cap != 0; p++) {
-            scores[p] = cap * Exponential.tanh(scores[p] / cap);
+    }
+
+    private void addRun(int first, int count, int start) {
+        for (int i = 0; i < count; i++) {
+            weigh(seeing.get(first + i), start);
+            factors[i] = seeing.get(first + i).weights;
+        }
+        multiply(count, RUN, size, values);
+        for (int i = 0; i < count; i++) {
+            Query query = seeing.get(first + i);
+            query.segment.addValues(values[i], query.weightScale);
+            if ((start + RUN) % SEGMENT == 0 || start + RUN >= query.end) {
+                query.whole.merge(query.segment);
+                query.segment.clear(size);
+            }
         }
     }
 
-    private void addRun(Query query, int start) {
-        float scale =
-                weigh(query.scores, Math.max(0, query.first - start), Math.min(RUN, query.end - start), query.segment);
-        products.multiply(weights, levels, RUN, size, row);
-        query.segment.addValues(row, scale);
-        if ((start + RUN) % SEGMENT == 0 || start + RUN >= query.end) {
-            query.whole.merge(query.segment);
-            query.segment.clear(size);
+    /** The first factors times the run's levels. */
+    private void multiply(int count, int rows, int columns, float[][] out) {
+        if (count == TOGETHER) {
+            products.multiply(factors, levels, rows, columns, out);
+            return;
+        }
+        for (int i = 0; i < count; i++) {
+            products.multiply(factors[i], levels, rows, columns, out[i]);
         }
     }
 
-    /** Sets the levels of the weights, and returns their scale. A weight is a position's share times its value's scale. */
-    private float weigh(float[] scores, int from, int to, PartialSoftmax softmax) {
-        float highest = Float.NEGATIVE_INFINITY;
-        for (int p = from; p < to; p++) {
-            highest = Math.max(highest, scores[p]);
-        }
+    /** Turns a query's scores into the levels of its weights. A weight is a position's share times its value's scale. */
+    private void weigh(Query query, int start) {
+        float[] weights = query.weights;
+        PartialSoftmax softmax = query.segment;
+        int from = Math.max(0, query.first - start);
+        int to = Math.min(RUN, query.end - start);
+        float highest = products.highest(weights, from, to);
         if (highest - softmax.reference > HEADROOM) {
             softmax.raiseReference(highest);
         }
-        Arrays.fill(weights, 0);
-        for (int p = from; p < to; p++) {
-            float share = PartialSoftmax.exp2(scores[p] - softmax.reference);
-            softmax.totals[p % PAGE] += share;
-            weights[p] = share * scales[p];
-        }
+        products.weigh(weights, from, to, softmax.reference, scales, softmax.totals);
         for (int slot = 0; slot < PAGE; slot += 2) {
-            lanes[slot / 2] = inAllPages(slot) + inAllPages(slot + 1);
+            lanes[slot / 2] = inAllPages(weights, slot) + inAllPages(weights, slot + 1);
         }
         float reach = Int8Page.reach(lanes, 0, PAGE / 2);
-        for (int p = 0; p < RUN; p++) {
-            weights[p] = (float) Int8Page.level(weights[p], WEIGHT_LEVELS / reach);
-        }
-        return reach * (1 / WEIGHT_LEVELS);
+        products.quantise(weights, WEIGHT_LEVELS / reach);
+        query.weightScale = reach * (1 / WEIGHT_LEVELS);
     }
 
-    private float inAllPages(int slot) {
+    private static float inAllPages(float[] weights, int slot) {
         return (weights[slot] + weights[PAGE + slot]) + (weights[2 * PAGE + slot] + weights[3 * PAGE + slot]);
     }
 }

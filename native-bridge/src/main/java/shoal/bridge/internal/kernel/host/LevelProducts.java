@@ -3,10 +3,18 @@ package shoal.bridge.internal.kernel.host;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
+import shoal.bridge.internal.kernel.Int8Page;
+import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.SumOrder;
 
 /** The inner loops of {@link Int8Attention}. Java has no dot product of bytes, so levels are multiplied as floats, which hold each sum exactly. */
 public interface LevelProducts {
+    /** Positions whose weights share a scale. */
+    int RUN = 4 * CacheShape.PAGE_POSITIONS;
+
+    /** Queries that meet a run at once, so that each of its levels is loaded once for all of them. */
+    int TOGETHER = 4;
+
     LevelProducts PLAIN = new LevelProducts() {};
 
     /**
@@ -32,6 +40,46 @@ public interface LevelProducts {
             for (int c = 0; c < columns; c++) {
                 out[c] += x[row] * matrix[row * columns + c];
             }
+        }
+    }
+
+    /** The same for {@link #TOGETHER} vectors. */
+    default void multiply(float[][] x, float[] matrix, int rows, int columns, float[][] out) {
+        for (int i = 0; i < TOGETHER; i++) {
+            multiply(x[i], matrix, rows, columns, out[i]);
+        }
+    }
+
+    /** Turns the products of a query's and a page's levels, from at on, into scores. */
+    default void score(float[] products, int at, float scale, float[] scales, float ofAnchor, float[] multiples) {
+        for (int p = at; p < at + CacheShape.PAGE_POSITIONS; p++) {
+            products[p] = Math.fma(products[p] * scale, scales[p], multiples[p] * ofAnchor);
+        }
+    }
+
+    default float highest(float[] scores, int from, int to) {
+        float highest = Float.NEGATIVE_INFINITY;
+        for (int p = from; p < to; p++) {
+            highest = Math.max(highest, scores[p]);
+        }
+        return highest;
+    }
+
+    /** Replaces a run's scores by their shares times the scales, and by 0 outside from..to-1. The shares are added to the totals. */
+    default void weigh(float[] scores, int from, int to, float reference, float[] scales, float[] totals) {
+        Arrays.fill(scores, 0, from, 0);
+        Arrays.fill(scores, to, RUN, 0);
+        for (int p = from; p < to; p++) {
+            float share = PowerOfTwo.of(scores[p] - reference);
+            totals[p % SumOrder.LANES] += share;
+            scores[p] = share * scales[p];
+        }
+    }
+
+    /** Replaces a run's weights by their {@link Int8Page#level}s. */
+    default void quantise(float[] weights, float inverse) {
+        for (int p = 0; p < RUN; p++) {
+            weights[p] = (float) Int8Page.level(weights[p], inverse);
         }
     }
 
