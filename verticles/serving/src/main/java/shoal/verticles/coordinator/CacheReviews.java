@@ -40,8 +40,9 @@ final class CacheReviews {
     }
 
     void heard(Result.Capabilities node) {
-        choice.heard(node);
-        review();
+        if (choice.heard(node)) {
+            review();
+        }
     }
 
     /** Nodes are about to get their tasks. */

@@ -6,13 +6,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.model.CacheSetting;
+import shoal.bridge.model.ModelLayout;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
+import shoal.codec.pipeline.CutCosts;
 
 /**
  * Chooses one model's KV cache for all nodes whose {@code compute.cache} is auto (docs/adr/0075). Any machine may take an answer over, so
@@ -33,8 +36,9 @@ public final class CacheChoice {
         this.hasOlderMembers = hasOlderMembers;
     }
 
-    public void heard(Result.Capabilities node) {
-        abilities.put(node.node(), node.architectures());
+    /** Returns whether that is news. */
+    public boolean heard(Result.Capabilities node) {
+        return !node.architectures().equals(abilities.put(node.node(), node.architectures()));
     }
 
     /** An older coordinator asks for no int8, so an answer that it took over would change its bits. */
@@ -96,5 +100,36 @@ public final class CacheChoice {
 
     public ContextMemory memory(Model model) {
         return ContextMemory.of(model.layout(), format(model));
+    }
+
+    /** Costs that follow each later change of the choice. A coordinator keeps them, and sizes its spares by them. */
+    public CutCosts costs(Model model, Function<ContextMemory, CutCosts> of) {
+        ModelLayout layout = model.layout();
+        return new ChosenCosts(
+                this,
+                of.apply(ContextMemory.of(layout, setting.format(layout, true))),
+                of.apply(ContextMemory.of(layout, setting.format(layout, false))));
+    }
+
+    private record ChosenCosts(CacheChoice choice, CutCosts withInt8, CutCosts without) implements CutCosts {
+        @Override
+        public long contextBytes(int first, int last) {
+            return (choice.isInt8 ? withInt8 : without).contextBytes(first, last);
+        }
+
+        @Override
+        public long wayNanos(int part) {
+            return without.wayNanos(part);
+        }
+
+        @Override
+        public int positions() {
+            return without.positions();
+        }
+
+        @Override
+        public CutCosts withPositions(int positions) {
+            return new ChosenCosts(choice, withInt8.withPositions(positions), without.withPositions(positions));
+        }
     }
 }

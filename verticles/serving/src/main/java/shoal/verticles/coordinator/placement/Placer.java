@@ -286,13 +286,16 @@ public final class Placer {
 
     /** @param positions that running answers need, if that is more than the profile's context */
     private CutCosts costs(Model model, List<LayerWeights.Part> parts, int positions) {
+        return costs(model, memory(model), parts, positions);
+    }
+
+    private CutCosts costs(Model model, ContextMemory memory, List<LayerWeights.Part> parts, int positions) {
         int wanted = MemoryAccount.wantedContext(
                 model.config().contextLength(), profile.compute().contextLength());
-        return memory(model)
-                .cuts(
-                        parts.stream().map(LayerWeights.Part::layers).toList(),
-                        Math.max(wanted, positions),
-                        model.shared(parts));
+        return memory.cuts(
+                parts.stream().map(LayerWeights.Part::layers).toList(),
+                Math.max(wanted, positions),
+                model.shared(parts));
     }
 
     /** The planner speaks of shards and their memory, which misleads where it cuts layers itself or privacy is the cause. */
@@ -343,7 +346,7 @@ public final class Placer {
         return new ModelParts(
                 ranges,
                 finest.stream().map(LayerWeights.Part::memoryBytes).toList(),
-                costs(model, finest, 0),
+                cache.costs(model, memory -> costs(model, memory, finest, 0)),
                 allowed(model, ranges));
     }
 
