@@ -351,7 +351,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     }
 
     private void faulty(Epoch epoch) {
-        String why = "a way between two machines is gone";
+        String why = "a stage, or a way between two machines, is gone";
         if (routes.serving != null && routes.serving.epoch().equals(epoch)) {
             outcomes.interrupt(routes.serving, why);
             tend();

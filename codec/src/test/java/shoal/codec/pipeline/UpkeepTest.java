@@ -201,8 +201,8 @@ layers move: node a is in doubt: a check failed
 Watch([a, c])
 Try(0-0@c, 1-1@c, epoch 2, PT1M)""", feed(new UpkeepInput.Doubted(id(0), "a check failed")));
         assertEquals("""
-a way between two machines is gone
-layers stay where they are: a way between two machines is gone
+a stage, or a way between two machines, is gone
+layers stay where they are: a stage, or a way between two machines, is gone
 Watch([a, c])
 StandBy([c, b])""", feed(new UpkeepInput.Faulty(upkeep.epoch())));
     }

@@ -22,7 +22,11 @@ public record CacheSetting(@Nullable CacheFormat named) {
 
     /** @throws IllegalArgumentException naming those that there are */
     public static CacheSetting of(String name) {
-        return name.equalsIgnoreCase(DEFAULT) ? AUTO : new CacheSetting(CacheFormat.of(name));
+        try {
+            return name.equalsIgnoreCase(DEFAULT) ? AUTO : new CacheSetting(CacheFormat.of(name));
+        } catch (IllegalArgumentException unknown) {
+            throw new IllegalArgumentException(unknown.getMessage() + ", " + DEFAULT, unknown);
+        }
     }
 
     /**

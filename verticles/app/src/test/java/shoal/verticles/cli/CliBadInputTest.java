@@ -123,7 +123,7 @@ final class CliBadInputTest {
         generate --model G/model.gguf --prompt x --device-layers some | 1 | layers on devices are auto or a number
         generate --model G/model.gguf --prompt x --kernels vector --device opencl:0 | 1 | vector kernels don't run on device opencl:0; leave one of the two out
         logits --model G/model.gguf --tokens 1,2 --kernels opencl --device cpu | 1 | opencl kernels don't run on device cpu; leave one of the two out
-        generate --model G/model.gguf --prompt x --cache-type f8 | 1 | cache type f8 is not known; there are f32, f16, q8_0, int8
+        generate --model G/model.gguf --prompt x --cache-type f8 | 1 | cache type f8 is not known; there are f32, f16, q8_0, int8, auto
         logits --model G/model.gguf --tokens 1,x          | 2 | 'x' is no whole number
         logits --model G/model.gguf --tokens 5000         | 1 | token 5000 is not in the vocabulary, allowed 0..1023
         generate --model G/model.gguf --prompt x --max-memory 50M | 2 | of KV cache for 131 positions, and about
