@@ -137,16 +137,17 @@ final class EarlierVersionIT {
     @Test
     @Tag("promise")
     void aMachineOfTheFifthAnswersAsAReplica() throws Exception {
+        String prompt = "Once upon a time number 0";
         try (var testbed = Checkout.processes(directory)) {
             Computer desk = testbed.on("desk")
                     .up(
                             Checkout.MODEL.toString(),
                             "--log-level=info",
+                            "--set=coordinator.sequences=1",
                             "--set=compute.threads=1",
                             "--set=compute.givesWay=false")
                     .awaitLine("ready on ");
             try (var api = new Streams(Computer.api(desk.machine()), 100)) {
-                String prompt = "Once upon a time number 0";
                 Run alone = testbed.on("alone")
                         .launch(EarlierVersion.FIFTH.command(
                                 "generate",
@@ -169,17 +170,21 @@ final class EarlierVersionIT {
                                 "--set=compute.givesWay=false"));
                 desk.awaitLog("stands by for layers").awaitLog("the KV cache is f16 from now on");
                 assertEquals(itsBits, Streams.logprobs(desk, prompt, 20));
-                List<String> expected = api.begin(4).texts();
+                List<String> expected = api.begin(1).texts();
                 // Each pipeline has a stage 0, and a canary has fewer than a hundred tokens.
                 var atWork = Pattern.compile("(?m)^shoal_stage_tokens_total.*stage=\"0\".* \\d{3,}$");
-                for (int rush = 0;
+                // The release is built without optimisation, so only a long queue at the desk makes it the quicker way.
+                for (int rush = 1;
                         atWork.matcher(desk.request("GET", "/metrics", "").body())
                                         .results()
                                         .count()
                                 < 2;
                         rush++) {
-                    assertTrue(rush < 50, desk.machine()::output);
-                    assertEquals(expected, api.begin(4).texts());
+                    assertTrue(rush <= 12, desk.machine()::output);
+                    for (Streams.UnderWay each :
+                            Stream.generate(() -> api.begin(1)).limit(8L * rush).toList()) {
+                        assertEquals(expected, each.texts());
+                    }
                 }
             }
         }
