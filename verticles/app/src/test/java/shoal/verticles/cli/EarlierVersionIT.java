@@ -190,6 +190,40 @@ final class EarlierVersionIT {
         }
     }
 
+    /** It expects reports from all members, and gets them from those that are no controllers too. */
+    @Test
+    @Tag("deep")
+    @Tag("office")
+    void aMachineOfTheFifthWorksInALargeSwarm() throws Exception {
+        try (var testbed = Checkout.processes(directory)) {
+            Computer desk = testbed.on("desk").up(Checkout.MODEL.toString()).awaitLine("ready on ");
+            for (int number = 1; number < 6; number++) {
+                testbed.on("pc" + number).join(desk.invitation()).awaitStart();
+            }
+            Run old = testbed.on("old")
+                    .launch(EarlierVersion.FIFTH.command(
+                            "join", desk.invitation(), "--port=0", "--listen-addr=127.0.0.1"));
+            try (var api = new Streams(Computer.api(old), 20)) {
+                api.awaitSwarm(swarm -> swarm.path("nodes").size() == 7);
+                api.awaitHealth();
+                List<String> expected = api.begin(1).texts();
+                String members = testbed.on("old")
+                        .launch(EarlierVersion.FIFTH.command("members"))
+                        .awaitSuccess()
+                        .out();
+                assertEquals(
+                        6,
+                        members.lines()
+                                .filter(line -> line.contains(" online "))
+                                .count(),
+                        members);
+                desk.crash();
+                assertEquals(expected, api.begin(1).texts());
+                assertEquals(expected.getFirst(), Streams.answer(testbed.on("pc5"), 20));
+            }
+        }
+    }
+
     /** The stores keep the swarm, so no step needs a new invitation. Each layout is asked at the member's own port. */
     private void upgradeOneMachineAtATime(EarlierVersion version) throws Exception {
         Function<String[], List<String>> old = version::command;
