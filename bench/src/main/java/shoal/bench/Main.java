@@ -21,6 +21,7 @@ import shoal.bench.race.EngineCommand;
 import shoal.bench.race.TransferCommand;
 import shoal.bench.scale.ClusterCommand;
 import shoal.bench.scale.DhtCommand;
+import shoal.bench.scale.PlacementCommand;
 import shoal.bench.scale.SwarmCommand;
 import shoal.bench.serving.AgentCommand;
 import shoal.bench.serving.CrowdCommand;
@@ -52,6 +53,7 @@ import shoal.verticles.environment.Environment;
             DocumentsCommand.class,
             SwarmCommand.class,
             ClusterCommand.class,
+            PlacementCommand.class,
             DhtCommand.class,
             DailyCommand.class,
             CrowdCommand.class,

@@ -1,7 +1,9 @@
 package shoal.codec.pipeline;
 
+import java.nio.IntBuffer;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +25,10 @@ final class RouteSearch {
     private static final int MAX_MASK_NODES = 16;
     private static final int MAX_RETURNING_NODES = 4;
     private static final int PASSES = 48;
+
+    /** No speed is measured to one part in so many, and each further pass over hundreds of nodes takes long. */
+    private static final int PRECISION_AMONG_MANY = 1000;
+
     private static final long NONE = Long.MAX_VALUE;
 
     private final int nodes;
@@ -174,7 +180,9 @@ final class RouteSearch {
         Route best = any;
         long low = 0;
         long high = any.slowest();
-        for (int pass = 0; pass < PASSES && low < high; pass++) {
+        for (int pass = 0;
+                pass < PASSES && high - low > (nodes > MAX_MASK_NODES ? high / PRECISION_AMONG_MANY : 0);
+                pass++) {
             long limit = low + (high - low) / 2;
             Route found = within(limit);
             if (found != null && keep && found.missing() > missing) {
@@ -485,7 +493,11 @@ final class RouteSearch {
 
     private @Nullable Route alongOrders(long limit) {
         Route best = null;
+        var searched = new HashSet<IntBuffer>();
         for (int[] order : orders()) {
+            if (!searched.add(IntBuffer.wrap(order))) {
+                continue;
+            }
             int[] begun = firstNode < 0 ? order : beginningWith(firstNode, order);
             best = better(along(visitsSitesOnce ? sites.together(begun) : begun, limit), best);
         }
@@ -561,39 +573,49 @@ final class RouteSearch {
         var missing = new long[states];
         var from = new int[states];
         Arrays.fill(total, NONE);
+        int row = (parts + 1) * 2;
+        // The best state of all earlier places, for each column. Where all links to a node are alike, no other can
+        // precede it.
+        var leading = new int[row];
+        Arrays.fill(leading, -1);
         for (int place = 0; place < nodes; place++) {
             int node = order[place];
+            int flag = node == must ? 1 : 0;
+            boolean areLinksAlike =
+                    Arrays.stream(order, 0, place).allMatch(other -> links[other][node] == links[order[0]][node]);
+            for (int column = 2; column < 2 * parts; column++) {
+                int before = areLinksAlike || leading[column] < 0
+                        ? leading[column]
+                        : bestBefore(order, place, column, total, missing);
+                int done = column / 2;
+                long base = before < 0 ? NONE : total[before] + links[order[before / row]][node] + cutNanos[done];
+                for (int end = done + 1; before >= 0 && end <= parts && fits(node, done, end, limit); end++) {
+                    reach(
+                            total,
+                            missing,
+                            from,
+                            place * row + 2 * end + (column % 2 | flag),
+                            base + time(node, done, end),
+                            missing[before] + missing(node, done, end),
+                            before);
+                }
+            }
             for (int end = 1; end <= parts && fits(node, 0, end, limit); end++) {
                 reach(
                         total,
                         missing,
                         from,
-                        (place * (parts + 1) + end) * 2 + (node == must ? 1 : 0),
+                        place * row + 2 * end + flag,
                         links[nodes][node] + time(node, 0, end),
                         missing(node, 0, end),
                         -1);
             }
-            for (int done = 1; done < parts; done++) {
-                for (int used = 0; used < 2; used++) {
-                    int state = (place * (parts + 1) + done) * 2 + used;
-                    if (total[state] == NONE) {
-                        continue;
-                    }
-                    for (int later = place + 1; later < nodes; later++) {
-                        int next = order[later];
-                        long base = total[state] + links[node][next] + cutNanos[done];
-                        int flag = used | (next == must ? 1 : 0);
-                        for (int end = done + 1; end <= parts && fits(next, done, end, limit); end++) {
-                            reach(
-                                    total,
-                                    missing,
-                                    from,
-                                    (later * (parts + 1) + end) * 2 + flag,
-                                    base + time(next, done, end),
-                                    missing[state] + missing(next, done, end),
-                                    state);
-                        }
-                    }
+            for (int column = 0; column < row; column++) {
+                int state = place * row + column;
+                int other = leading[column];
+                if (total[state] != NONE
+                        && (other < 0 || isLess(total[state], missing[state], total[other], missing[other]))) {
+                    leading[column] = state;
                 }
             }
         }
@@ -619,6 +641,21 @@ final class RouteSearch {
             Arrays.fill(owners, before < 0 ? 0 : before / 2 % (parts + 1), end, order[state / 2 / (parts + 1)]);
         }
         return route(owners, bestTime, missing[best]);
+    }
+
+    /** Of the states in one column of the earlier places, the best to go on from at this place; -1 if there is none. */
+    private int bestBefore(int[] order, int place, int column, long[] total, long[] missing) {
+        int best = -1;
+        long bestTime = NONE;
+        for (int earlier = 0; earlier < place; earlier++) {
+            int state = earlier * (parts + 1) * 2 + column;
+            long time = total[state] == NONE ? NONE : total[state] + links[order[earlier]][order[place]];
+            if (time != NONE && (best < 0 || isLess(time, missing[state], bestTime, missing[best]))) {
+                best = state;
+                bestTime = time;
+            }
+        }
+        return best;
     }
 
     private void reach(long[] total, long[] missing, int[] from, int state, long time, long fetched, int before) {
