@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Machine;
+import shoal.codec.internal.Internal;
 
 /**
  * Chooses the route on which one side of a link sends; each side chooses for itself. A route is used only after it has
@@ -97,6 +98,9 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     /** The probe interval of backup routes. It also keeps their NAT mappings alive. */
     private static final long SLOW_PACE = 2_000 * MILLI;
 
+    /** The same for an idle link within a local network, which has no mapping to keep. */
+    private static final long REST_PACE = 30_000 * MILLI;
+
     /**
      * The active route is probed for this long after the last data, which exceeds a serving node's heartbeat interval.
      */
@@ -137,6 +141,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     private List<Endpoint> own = List.of();
     private List<Endpoint> outer = List.of();
     private boolean offered;
+    private boolean isLocal;
     private boolean hadDirect;
     private long trafficAt = LONG_AGO;
     private long answeredAt = LONG_AGO;
@@ -239,6 +244,16 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         paths.put(first, current);
     }
 
+    /**
+     * Says whether the route in use stays within a local network.
+     *
+     * @hidden
+     */
+    @Internal
+    public void setLocal(boolean local) {
+        isLocal = local;
+    }
+
     @Override
     public List<Effect> handle(Input input, long now) {
         effects.clear();
@@ -320,6 +335,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         if (path == null && paths.size() < MAX_PATHS) {
             path = new Path(route);
             paths.put(route, path);
+            trafficAt = isLocal ? at : trafficAt; // A new address may mean that the one in use is gone.
         }
         if (path != null && !path.proven) {
             path.notBefore = at;
@@ -373,6 +389,9 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
             if (path.proven && now >= path.suspectAt()) {
                 path.suspect = true;
                 path.tryUntil = now + TRY_FOR;
+                if (isLocal && path == current) {
+                    doubtRelays(now);
+                }
             }
             // While no route answers, the peer itself may be stalled.
             boolean over = path.proven ? path.suspect && answeredAt >= path.tryUntil : now >= path.tryUntil;
@@ -380,6 +399,16 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
                     path.rate.bytesPerSecond() > 0 && isOwn(path) && current.isDirect() && current.works();
             if (over && path.isDirect() && path != current && !mayBePluggedIn) {
                 each.remove();
+            }
+        }
+    }
+
+    /** A neighbour that is late is mostly just busy. So a relay takes over only if it answers first, and not on its old answers. */
+    private void doubtRelays(long now) {
+        for (Path path : paths.values()) {
+            if (!path.isDirect() && path.works()) {
+                path.suspect = true;
+                path.tryUntil = now + TRY_FOR;
             }
         }
     }
@@ -426,7 +455,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         boolean gone = paths.get(current.route) != current;
         if (best == null) {
             // A router that forgot everything lets the relay in again first.
-            if (gone || current.isDirect()) {
+            if (gone || current.isDirect() && !isLocal) {
                 current = paths.values().stream()
                         .filter(path -> !path.isDirect() && (path.proven || gone))
                         .findFirst()
@@ -435,7 +464,8 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         } else {
             current = gone || !current.works() ? best : current;
             for (Path path : paths.values()) {
-                current = path.works() && path.beats(current) ? path : current;
+                boolean mayWin = path.isDirect() || !isLocal || !current.isDirect();
+                current = path.works() && mayWin && path.beats(current) ? path : current;
             }
         }
     }
@@ -487,7 +517,11 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     }
 
     private long probeAt(Path path, long now) {
-        return Math.max(path.notBefore, path.probedAt + pace(path, now));
+        // Many machines may wait for one busy neighbour, so the pauses grow with its delay.
+        long delay = isLocal && path.proven && path.unansweredSince != NEVER
+                ? Math.min(SLOW_PACE, path.probedAt - path.unansweredSince + path.roundTrip)
+                : 0;
+        return Math.max(path.notBefore, path.probedAt + Math.max(delay, pace(path, now)));
     }
 
     private long pace(Path path, long now) {
@@ -501,7 +535,8 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         }
         boolean watched = path == current && path.probedAt < trafficAt + LINGER;
         boolean unsized = !path.large && path.largeTries < LARGE_TRIES;
-        return watched || unsized || path.unansweredSince != NEVER ? PACE : SLOW_PACE;
+        boolean rests = isLocal && current.works() && path.probedAt >= trafficAt + LINGER;
+        return watched || unsized || path.unansweredSince != NEVER ? PACE : rests ? REST_PACE : SLOW_PACE;
     }
 
     private Reason reason() {

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Machine;
+import shoal.codec.internal.Internal;
 
 /**
  * Keeps one process registered at one relay. It dials over UDP, over TCP too when UDP stays silent, and goes back to UDP when that
@@ -75,7 +76,19 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
     private long adoptedAt;
     private long unansweredSince = NEVER;
     private boolean silent;
+    private boolean isLocal;
     private long busyUntil = Long.MIN_VALUE;
+
+    /**
+     * Says whether the relay lies in this machine's own network. No router can then forget a mapping, so a late reply calls for no haste,
+     * and only the end of the connection for a new dial.
+     *
+     * @hidden
+     */
+    @Internal
+    public void setLocal(boolean local) {
+        isLocal = local;
+    }
 
     @Override
     public List<Effect> handle(Input input, long now) {
@@ -103,7 +116,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
             boundAt = now;
             unansweredSince = Math.min(unansweredSince, now);
             effects.add(new Effect.Bind());
-            if (!silent && now - unansweredSince >= SILENCE) {
+            if (!silent && !isLocal && now - unansweredSince >= SILENCE) {
                 silent = true;
                 udpAt = now;
             }
@@ -173,7 +186,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
 
     private long bindAt() {
         boolean urgent = boundAt < busyUntil || unansweredSince != NEVER;
-        return boundAt + (urgent && !silent ? BUSY_PACE : IDLE_PACE);
+        return boundAt + (urgent && !silent && !isLocal ? BUSY_PACE : IDLE_PACE);
     }
 
     @Override

@@ -57,12 +57,14 @@ final class Link implements Underlay.Carrier {
     private final long number;
     private final InetSocketAddress alias;
     private final Hash256 key = Seal.newKey();
+    private final LinkActivity activity = new LinkActivity();
     private Mark peerMark;
     private Route route;
     private @Nullable InetSocketAddress direct;
     private @Nullable RelayAccess relay;
     private boolean large;
     private boolean isInHouse;
+    private boolean hasTwoPaths;
     private PathChoice.Reason reason = PathChoice.Reason.SEARCHING;
     private @Nullable QuicPeer peer;
     private @Nullable MachineDriver<PathChoice.Input, PathChoice.Effect> driver;
@@ -108,6 +110,10 @@ final class Link implements Underlay.Carrier {
     /** Whether anything has come on it. */
     boolean isHeard() {
         return heard;
+    }
+
+    long silenceNanos() {
+        return MachineDriver.nowNanos() - heardNanos;
     }
 
     void onUnknown(Runnable handler) {
@@ -220,10 +226,14 @@ final class Link implements Underlay.Carrier {
 
     /** After the codec's present work, which an effect must not enter again. */
     private void notice(PathChoice.Input input) {
-        if (driver != null) {
+        activity.note(input instanceof PathChoice.Input.Sent, MachineDriver.nowNanos());
+        // In a house, quick probes pay only where a cable and Wi-Fi can stand in for each other.
+        if (driver != null && (!isInHouse || activity.isUnanswered() || hasTwoPaths && activity.isBusy())) {
             routing.later(() -> {
                 feed(input);
-                routing.relays().busy();
+                if (!isInHouse) {
+                    routing.relays().busy();
+                }
             });
         }
     }
@@ -386,6 +396,10 @@ final class Link implements Underlay.Carrier {
                 ? Ip.endpoint(address).host()
                 : null;
         isInHouse = address != null && elsewhere && machineHost != null && Reach.isPrivate(address.getAddress());
+        if (choice != null) {
+            choice.setLocal(isInHouse);
+            hasTwoPaths = choice.rates().size() > 1;
+        }
         if (address != null) {
             way = new NetworkPath(
                     null, false, machineHost != null ? whyAt(machineHost) : "a path through the routers is open");

@@ -102,6 +102,9 @@ public final class QuicEndpoint implements Peers {
     private static final int MAX_GUEST_FRAME_BYTES = 8 * 1024;
     private static final int MAX_ADDRESS_BOOK = 4096;
 
+    /** One lookup in the DHT leaves twenty connections without a stream, and each that is kept costs pings. */
+    private static final int MAX_KEPT_UNUSED = 4;
+
     private final VertxInternal vertx;
     private final Identity identity;
     private final Settings settings;
@@ -256,19 +259,37 @@ public final class QuicEndpoint implements Peers {
     /** A peer that does not acknowledge is gone: the transport gives the connection up when its time is over. */
     private void ping() {
         noticeSleep();
-        pingNow();
+        for (QuicPeer peer : inUse()) {
+            // Any packet from the peer does what a ping would. A connection without streams gets every second one.
+            long dueNanos = timeout.ping().toNanos() * (peer.openStreams() > 0 ? 3 : 6) / 4;
+            if (!(peer.link() instanceof Link link) || link.silenceNanos() > dueNanos) {
+                peer.say(new Frame.Ping());
+            }
+        }
         routing.lookForCables();
         strangerLog.summarise(System.nanoTime());
     }
 
     /** A plain connection follows a new address of this side only after a packet has come from there. */
     void pingNow() {
+        inUse().forEach(peer -> peer.say(new Frame.Ping()));
+    }
+
+    /** The connections that are kept alive. The others end at the idle timeout, unless the peer keeps them. */
+    private List<QuicPeer> inUse() {
         long now = System.nanoTime();
-        for (QuicPeer peer : List.copyOf(connections)) {
-            if (peer.isUsed(now, timeout.unused().toNanos())) {
-                peer.say(new Frame.Ping());
-            }
-        }
+        long longest = connections.stream()
+                .mapToLong(peer -> peer.unusedNanos(now))
+                .filter(nanos -> nanos > 0)
+                .sorted()
+                .skip(MAX_KEPT_UNUSED)
+                .findFirst()
+                .orElse(Long.MAX_VALUE);
+        long limit =
+                Math.min(timeout.unused().toNanos(), Math.max(timeout.idle().toNanos(), longest));
+        return connections.stream()
+                .filter(peer -> peer.unusedNanos(now) < limit)
+                .toList();
     }
 
     /**

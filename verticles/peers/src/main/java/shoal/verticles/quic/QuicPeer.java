@@ -242,9 +242,9 @@ final class QuicPeer implements PeerConnection {
         usedNanos = System.nanoTime();
     }
 
-    /** Whether a stream is open, or was until lately. */
-    boolean isUsed(long nowNanos, long withinNanos) {
-        return openStreams.get() > 0 || nowNanos - usedNanos < withinNanos;
+    /** For how long no stream has been open. */
+    long unusedNanos(long nowNanos) {
+        return openStreams.get() > 0 ? 0 : nowNanos - usedNanos;
     }
 
     /** Says something on the stream of the hello, unless that is full. On the endpoint's event loop. */

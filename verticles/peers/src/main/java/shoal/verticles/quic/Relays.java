@@ -17,6 +17,7 @@ import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Reach;
 import shoal.verticles.peer.Registered;
 
 /** The relays that this process was told to use, with a {@link RelayUpkeep} for each. On the endpoint's event loop. */
@@ -105,13 +106,13 @@ final class Relays {
         private @Nullable RelaySession session;
         private @Nullable RelaySession offered;
         private @Nullable Throwable failure;
+        private final RelayUpkeep upkeep = new RelayUpkeep();
         private boolean warned;
         private boolean stopped;
 
         Named(Endpoint name) {
             this.name = name;
-            driver = new MachineDriver<>(
-                    routing.vertx(), new RelayUpkeep(), new RelayUpkeep.Input.Tick(), this::carryOut);
+            driver = new MachineDriver<>(routing.vertx(), upkeep, new RelayUpkeep.Input.Tick(), this::carryOut);
         }
 
         void want() {
@@ -192,6 +193,11 @@ final class Relays {
             RelaySession before = session;
             session = made;
             failure = null;
+            Endpoint seenAt = made.status().observed();
+            upkeep.setLocal(!made.route().tcp()
+                    && routing.ownAddresses().contains(seenAt)
+                    && !Reach.isLoopback(seenAt)
+                    && !Reach.isPublic(seenAt));
             warned = false;
             if (before != null) {
                 routing.after(OVERLAP_MILLIS, before::close);
