@@ -16,6 +16,7 @@ import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Switch;
 import shoal.verticles.testbed.Testbed;
 
@@ -61,6 +62,9 @@ public final class HomeCommand extends BenchCommand {
     @Option(names = "--no-rest", description = "Do not wait for the link to rest, and do not measure the rates again.")
     private boolean noRest;
 
+    @Option(names = "--wired", description = "Links without Wi-Fi's loss and jitter.")
+    private boolean wired;
+
     @Option(names = "--no-kills", description = "Kill no machine.")
     private boolean noKills;
 
@@ -104,7 +108,7 @@ public final class HomeCommand extends BenchCommand {
                 .setting("Mbit/s", megabits);
         var all = new ArrayList<>(List.of("compute.memoryBytes=" + Math.round(1e9 * gigabytes)));
         all.addAll(keys);
-        try (var house = HomeEvening.testbed(megabits, all, logs)) {
+        try (var house = HomeEvening.testbed(wired ? Conditions.PERFECT : Conditions.WIFI, megabits, all, logs)) {
             var home = new HomeEvening(house, file, megabits, report, HomeCommand::progress);
             try {
                 home.measure(!noRest, !noKills);

@@ -50,6 +50,7 @@ final class HomeEvening {
     private static final Duration LONGEST_TRANSFERS = Duration.ofHours(2);
 
     private static final double FIRST_ANSWER_AIM = 1 / 1.15;
+    private static final double SAFETY_AIM = 1 / 1.5;
     private static final double RATE_AIM = 0.85;
     private static final double PING_AIM_MILLIS = 10;
 
@@ -88,7 +89,7 @@ final class HomeEvening {
      * @param keys for each machine's profile, as KEY=VALUE
      * @param logs where the terminals' output stays, or null
      */
-    static Testbed testbed(int megabits, List<String> keys, @Nullable Path logs)
+    static Testbed testbed(Conditions link, int megabits, List<String> keys, @Nullable Path logs)
             throws IOException, InterruptedException {
         Testbed house = Testbed.onSwitch(Files.createTempDirectory("shoal-bench-home-"), FatJar.withFlags())
                 .asScratch(logs)
@@ -97,7 +98,7 @@ final class HomeEvening {
                 .variable("HF_HUB_OFFLINE", "1");
         keys.forEach(key -> house.withOptions("--set=" + key));
         for (String name : MACHINES) {
-            Computer computer = house.on(name).link(Conditions.WIFI.withRate(megabits * 1_000_000L, ROUTERS_QUEUE));
+            Computer computer = house.on(name).link(link.withRate(megabits * 1_000_000L, ROUTERS_QUEUE));
             // Multicast needs a route.
             computer.launch(List.of("ip", "route", "add", "default", "via", Switch.ROUTER))
                     .awaitSuccess();
@@ -216,9 +217,31 @@ final class HomeEvening {
         report.ratio(when + ": answers over one process", alone.tokenSeconds() / tokenSeconds, RATE_AIM);
     }
 
+    /** Waits until the model's file survives any machine. Spares travel before that copy, and the rows of groups after it. */
+    private void awaitSafety() throws IOException, InterruptedException {
+        long begun = System.nanoTime();
+        long first = fetchedBytes(house);
+        while (!desk.get("/v1/shoal/members").at("/copies/0/lost_with").isEmpty()) {
+            if (System.nanoTime() - begun > LONGEST_TRANSFERS.toNanos()) {
+                report.fail("the model still depends on one machine");
+                return;
+            }
+            Thread.sleep(Duration.ofSeconds(1));
+        }
+        double seconds = secondsSince(begun);
+        long bytes = fetchedBytes(house) - first;
+        if (bytes > RESTING_BYTES_PER_SECOND * RESTING.toSeconds()) {
+            double linkSeconds = bytes * Byte.SIZE / (1e6 * megabits);
+            row("the model survives any machine after another", seconds, "s");
+            row("the link's time for those copies", linkSeconds, "s");
+            report.ratio("the link's time over the copies'", linkSeconds / seconds, SAFETY_AIM);
+        }
+    }
+
     private void awaitRest() throws IOException, InterruptedException {
         progress.accept("waiting for the link to rest …");
         long begun = System.nanoTime();
+        awaitSafety();
         long before;
         do {
             if (System.nanoTime() - begun > LONGEST_TRANSFERS.toNanos()) {

@@ -46,7 +46,7 @@ class SlowLinkIT {
                 "coordinator.spares=false",
                 "coordinator.groups=never",
                 "coordinator.warmUpSeconds=0");
-        try (var house = HomeEvening.testbed(100, keys, Path.of("target", "slow-link"))) {
+        try (var house = HomeEvening.testbed(Conditions.WIFI, 100, keys, Path.of("target", "slow-link"))) {
             var desk = house.on("desk").up();
             var laptop = house.on("laptop")
                     .join(desk.firstInvitation(), "--no-standby")
