@@ -130,7 +130,7 @@ class HouseTest {
         may("verticles.group", "bridge.model.arch", "codec.group", "codec.metainfo", "verticles.mesh");
         may("verticles.group", "codec.command");
         may("verticles.inferencestage", "bridge.kernel.host");
-        may("verticles.coordinator", "codec.group");
+        may("verticles.coordinator", "codec.group", "codec.member");
         may("codec.group", "codec.pipeline");
         may("bridge.generate", "bridge.kernel.group", "codec.group");
         may("verticles.cli.swarm", "codec.group");
@@ -690,6 +690,7 @@ class HouseTest {
                 "codec.wire");
         may("verticles.api", "verticles.api.kept");
         may("codec.kept", "codec.base", "codec.member", "codec.wire");
+        may("verticles.api.kept", "codec.residency");
         may("verticles.api.kept", "codec.kept", "codec.member", "verticles.driver", "verticles.trace");
         may("verticles.api.kept", "verticles.api.openai");
         List.of("verticles.api", "verticles.api.routing").forEach(user -> may(user, "verticles.api.requests"));

@@ -21,6 +21,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
@@ -234,6 +235,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private final Set<Long> waitingQueries = new LinkedHashSet<>();
     private final Set<NodeId> checkedForLife = new HashSet<>();
     private final Set<NodeId> askedToJoin = new HashSet<>();
+    private final List<Contact> newServers = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
 
     private List<Endpoint> ownEndpoints;
@@ -288,6 +290,24 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         republisher = new Republisher(random);
     }
 
+    /**
+     * From now on only these nodes are asked, and given records. The others are clients, as in libp2p's Kademlia.
+     *
+     * @param met servers that may lack this node's records. The next input joins through them
+     * @hidden
+     */
+    @Internal
+    public void useServers(Predicate<NodeId> isServer, List<Contact> met) {
+        table.isServer = isServer;
+        newServers.addAll(met);
+    }
+
+    private List<Contact> servers(List<Contact> contacts) {
+        return contacts.stream()
+                .filter(contact -> table.isServer.test(contact.id()))
+                .toList();
+    }
+
     public int contactCount() {
         return table.size();
     }
@@ -336,6 +356,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             case ClockJumped(long secondsAtZero) -> clockJumped(secondsAtZero);
             case Tick() -> {}
         }
+        newServers.forEach(this::askToJoin);
+        newServers.clear();
         whatIsDue();
         return effects;
     }
@@ -404,7 +426,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     private void checkLife(Contact contact) {
-        if (checkedForLife.size() < MAX_LIFE_CHECKS && checkedForLife.add(contact.id())) {
+        if (table.isServer.test(contact.id())
+                && checkedForLife.size() < MAX_LIFE_CHECKS
+                && checkedForLife.add(contact.id())) {
             ask(contact, new Frame.Ping(), new LifeCheck());
         }
     }
@@ -453,7 +477,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                     }
                     case Frame _ -> List.of();
                 };
-                advance(operation, new Lookup.Answered(from, closer));
+                advance(operation, new Lookup.Answered(from, servers(closer)));
             }
         }
     }
@@ -764,7 +788,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
 
     /** Returns false if the query is already in flight. */
     private boolean askToJoin(Contact contact) {
-        boolean isAsked = !contact.id().equals(self) && askedToJoin.add(contact.id());
+        boolean isAsked =
+                !contact.id().equals(self) && table.isServer.test(contact.id()) && askedToJoin.add(contact.id());
         if (isAsked) {
             ask(contact, new Frame.FindNode(self.hash()), new Join());
         }
@@ -799,7 +824,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         joining = Joining.LOOKING;
         retryNanos = Long.MAX_VALUE;
         Operation operation = start(self.hash(), new Refresh(true));
-        for (Contact hint : contacts) {
+        for (Contact hint : servers(contacts)) {
             operation.lookup.suggest(hint);
             // The lookup will query all of a small network, three at a time. This opens their connections in parallel.
             if (contacts.size() < KBucket.K && !hint.id().equals(self) && !table.hasAnswered(hint.id())) {

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
@@ -20,13 +21,16 @@ final class RoutingTable {
     /** It grows to the deepest bucket that was needed, which is about log2 of the network's size. */
     private final List<KBucket> buckets = new ArrayList<>();
 
+    /** Other contacts are neither taken nor given out. */
+    Predicate<NodeId> isServer = _ -> true;
+
     RoutingTable(NodeId self) {
         this.self = self;
     }
 
     /** As {@link KBucket#seen}; our own id is ignored. */
     Optional<Contact> seen(Contact contact, boolean answered, long nowNanos) {
-        return contact.id().equals(self)
+        return contact.id().equals(self) || !isServer.test(contact.id())
                 ? Optional.empty()
                 : bucketOf(contact.id()).seen(contact, answered, nowNanos);
     }
@@ -69,7 +73,9 @@ final class RoutingTable {
         for (int bucket = fromBucket; bucket < toBucket; bucket++) {
             KBucket contacts = buckets.get(bucket);
             for (int i = 0; i < contacts.size(); i++) {
-                keys[count++] = (contacts.head(i) ^ targetHead) << PLACE_BITS | (bucket * KBucket.K + i);
+                if (isServer.test(contacts.contact(i).id())) {
+                    keys[count++] = (contacts.head(i) ^ targetHead) << PLACE_BITS | (bucket * KBucket.K + i);
+                }
             }
         }
         Arrays.sort(keys, 0, count);

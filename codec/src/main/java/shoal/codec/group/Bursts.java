@@ -6,6 +6,9 @@ package shoal.codec.group;
  */
 public final class Bursts {
     public static final int MOST_BYTES = 8 << 20;
+    /** A whole measurement sends four times as much. Earlier versions go up to {@link #MOST_BYTES}. */
+    private static final int LAST_BYTES = 2 << 20;
+
     private static final int FIRST_BYTES = 32 << 10;
 
     /** This is long beside a local round trip, and it is about all that another packet waits behind a burst. */
@@ -13,6 +16,10 @@ public final class Bursts {
 
     private int bytes = FIRST_BYTES;
     private int timed;
+
+    /** The quickest burst's time, which on a fast link is hardly more than a round trip. */
+    private long roundTripNanos = Long.MAX_VALUE;
+
     private long leastNanos = Long.MAX_VALUE;
 
     /** The size of the next burst; 0 once the rate is known. */
@@ -22,7 +29,8 @@ public final class Bursts {
 
     /** @param nanos from the burst's first byte until the other end had confirmed its last */
     public void took(long nanos) {
-        if (nanos < LONG_NANOS && bytes < MOST_BYTES) {
+        roundTripNanos = Math.min(roundTripNanos, nanos);
+        if (nanos < LONG_NANOS && bytes < LAST_BYTES) {
             // If the one before took long, a thread had stalled.
             bytes *= 2;
             timed = 0;
@@ -33,6 +41,7 @@ public final class Bursts {
 
     /** With the packets' headers, as an adapter's rate is told. */
     public long bitsPerSecond() {
-        return Math.max(1, Math.round(GroupCost.FRAMING * Byte.SIZE * 1e9 * bytes / leastNanos));
+        long nanos = leastNanos - (leastNanos < LONG_NANOS ? Math.min(roundTripNanos, leastNanos / 4) : 0);
+        return Math.max(1, Math.round(GroupCost.FRAMING * Byte.SIZE * 1e9 * bytes / nanos));
     }
 }

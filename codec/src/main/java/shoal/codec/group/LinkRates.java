@@ -20,6 +20,9 @@ public final class LinkRates {
     /** The first measurement often falls into a download, so the second follows soon. */
     private static final Backoff PAUSES = Backoff.of(Duration.ofMinutes(1), Duration.ofHours(1));
 
+    /** Once a rate is known, each pause is sixteen times the last. */
+    private static final int STEPS_WHEN_KNOWN = 4;
+
     private final Map<Set<NodeId>, Gauged> gauged = new HashMap<>();
 
     private static final class Gauged {
@@ -48,7 +51,8 @@ public final class LinkRates {
 
     private Gauged tried(Distances.Way way, long nowNanos) {
         Gauged known = gauged.computeIfAbsent(way.ends(), _ -> new Gauged());
-        known.dueNanos = nowNanos + PAUSES.nanos(known.tries++);
+        known.dueNanos = nowNanos + PAUSES.nanos(known.rates.isEmpty() ? known.tries : STEPS_WHEN_KNOWN * known.tries);
+        known.tries++;
         return known;
     }
 

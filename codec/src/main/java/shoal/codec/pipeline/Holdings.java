@@ -169,8 +169,19 @@ final class Holdings {
         }
     }
 
-    /** Chooses the spares and reserves that are still missing. They count as being made from now on. */
-    List<Holding> nextSpares(List<Member> working) {
+    boolean isMaking() {
+        return !making.isEmpty();
+    }
+
+    /**
+     * Chooses the spares and reserves that are still missing. They count as being made from now on.
+     *
+     * @param copies so many nodes are enough for a shard, with the one that computes it
+     */
+    List<Holding> nextSpares(List<Member> working, int copies) {
+        if (planned().holders().stream().allMatch(nodes -> nodes.size() >= copies)) {
+            return List.of();
+        }
         var next = new ArrayList<Holding>();
         List<Long> sizes = cut.stream().map(spareParts()::memory).toList();
         List<PlacementPlanner.Candidate> candidates = working.stream()
@@ -181,7 +192,7 @@ final class Holdings {
         Privacy privacy = parts.privacyOf(cut);
         Standing planned = planned();
         for (Standing.Spare spare = planned.nextSpare(sizes, candidates, barred, privacy);
-                spare != null;
+                spare != null && planned.holders().get(spare.shard()).size() < copies;
                 spare = planned.nextSpare(sizes, candidates, barred, privacy)) {
             planned = planned.with(spare.shard(), spare.node());
             next.add(new Holding(spare.node(), cut.get(spare.shard())));

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Machine;
+import shoal.codec.internal.Internal;
 
 /**
  * The failure detector for one machine. Heartbeats go out at a steady pace, and each reply is a sign of life. The
@@ -89,6 +90,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
     private final Bounds loose;
     private final List<Effect> effects = new ArrayList<>();
     private boolean serves;
+    private Bounds idle;
     private boolean reached;
     /** Whether it has answered yet: making the connection takes several round trips. */
     private boolean answered;
@@ -104,6 +106,26 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
     public Liveness(Bounds close, Bounds loose) {
         this.close = close;
         this.loose = loose;
+        idle = loose;
+    }
+
+    /**
+     * Replaces the loose bounds while the machine answers and does not serve. It takes effect with the next input.
+     *
+     * @hidden
+     */
+    @Internal
+    public void whileIdle(Bounds bounds, long nowNanos) {
+        if (bounds.pace().compareTo(idle.pace()) < 0) {
+            changePace(nowNanos);
+        }
+        idle = bounds;
+    }
+
+    private void changePace(long nowNanos) {
+        heardNanos = nowNanos; // Silences at the old pace say nothing about the new one.
+        longestNanos = 0;
+        nextBeatNanos = reached ? nowNanos : nextBeatNanos;
     }
 
     @Override
@@ -123,9 +145,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
             case Input.Serves(boolean now) -> {
                 if (serves != now) {
                     serves = now;
-                    heardNanos = nowNanos; // Silences at the old pace say nothing about the new one.
-                    longestNanos = 0;
-                    nextBeatNanos = reached ? nowNanos : nextBeatNanos;
+                    changePace(nowNanos);
                 }
             }
             case Input.Tick() -> {}
@@ -149,7 +169,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
 
     /** How long the machine may be silent now, in nanoseconds. */
     long allowedNanos() {
-        Bounds bounds = answered ? bounds() : loose;
+        Bounds bounds = answered ? bounds() : idle;
         return Math.clamp(
                 (long) Math.max(2 * longestNanos, bounds.floor().toNanos() + 2 * roundTripNanos),
                 bounds.floor().toNanos(),
@@ -157,7 +177,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
     }
 
     private Bounds bounds() {
-        return serves ? close : loose;
+        return serves ? close : answered || idle.pace().equals(loose.pace()) ? idle : loose;
     }
 
     private Duration pace() {

@@ -1,6 +1,7 @@
 package shoal.codec.pipeline;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -8,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
@@ -33,6 +35,7 @@ final class LoadedLayers {
     private final boolean keepsSpares;
     private final Map<Long, Transfer> transfers = new LinkedHashMap<>();
     private final StageLoads loads = new StageLoads();
+    private final ReplicationFactor factor = new ReplicationFactor();
 
     /** Loads whose nodes were lost meanwhile. A node that was only cut off goes on with them. */
     private final Set<Holding> unanswered = new LinkedHashSet<>();
@@ -125,13 +128,79 @@ final class LoadedLayers {
         }
     }
 
+    /** Returns whether more or fewer spares are wanted now. */
+    boolean followDemand() {
+        int before = factor.copies();
+        boolean paused = factor.pauses();
+        factor.observe(turn, roster.isLarge() ? roster.size() : 0, holdings != null && holdings.isMaking());
+        return factor.copies() != before || factor.pauses() != paused;
+    }
+
+    void pauseSpares() {
+        if (roster.isLarge()) {
+            factor.pause(turn);
+        }
+    }
+
+    long deadlineNanos() {
+        return factor.deadlineNanos();
+    }
+
+    private List<Holding> nextSpares(List<Member> free) {
+        if (roster.isGrowing(turn.nowNanos())) {
+            pauseSpares();
+        }
+        if (factor.pauses()) {
+            return List.of();
+        }
+        if (!roster.isLarge()) {
+            return holdings().nextSpares(free, Integer.MAX_VALUE);
+        }
+        var next = new ArrayList<>(holdings().nextSpares(free, factor.copies()));
+        Set<String> measured = holdings().planned().holders().stream()
+                .flatMap(List::stream)
+                .map(roster.kinds)
+                .collect(Collectors.toCollection(HashSet::new));
+        next.addAll(holdings()
+                .nextSpares(
+                        free.stream()
+                                .filter(node -> node.pinned() != null
+                                        || node.memoryBytes() > 0 && measured.add(roster.kinds.apply(node.id())))
+                                .toList(),
+                        Integer.MAX_VALUE));
+        return next;
+    }
+
+    /** Frees the spares that neither safety nor the demand calls for. Their layers stay on the disks. */
+    void unloadSurplus() {
+        if (!roster.isLarge() || turn.answers() > 0 || holdings().isMaking()) {
+            return;
+        }
+        List<List<NodeId>> holders = holdings().standing().holders();
+        Set<NodeId> needed = holders.stream()
+                .flatMap(nodes -> nodes.stream().limit(factor.copies()))
+                .collect(Collectors.toSet());
+        Set<String> measured = needed.stream().map(roster.kinds).collect(Collectors.toCollection(HashSet::new));
+        for (Member node : roster.working()) {
+            List<Holding> spares = roster.holdings(node.id()).stream()
+                    .filter(each -> holdings().cut().contains(each.layers()))
+                    .toList();
+            if (!spares.isEmpty()
+                    && node.pinned() == null
+                    && !needed.contains(node.id())
+                    && !(spares.stream().anyMatch(holdings()::holds) && measured.add(roster.kinds.apply(node.id())))) {
+                spares.forEach(this::unload);
+            }
+        }
+    }
+
     void makeSpares() {
         Standing now = holdings().standing();
         List<Member> free = roster.working().stream()
                 .filter(node -> routes.job == null || !routes.job.nodes.contains(node.id()))
                 .filter(node -> !isUnloading(node.id()))
                 .toList();
-        for (Holding spare : keepsSpares && !lean ? holdings().nextSpares(free) : List.<Holding>of()) {
+        for (Holding spare : keepsSpares && !lean ? nextSpares(free) : List.<Holding>of()) {
             int shard = holdings().cut().indexOf(spare.layers());
             if (shard < 0) {
                 // A reserve belongs to no shard of the cut.

@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -7,15 +8,50 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.member.ControlPlane;
 
 /** The nodes that a coordinator knows, which of them are draining, and which layers they have in memory. */
 final class Roster {
     private final Map<NodeId, Member> members = new LinkedHashMap<>();
     private final Map<NodeId, Set<LayerRange>> loaded = new HashMap<>();
     private final Set<NodeId> leaving = new LinkedHashSet<>();
+
+    /** The machines of a room that is switched on come within this time of each other. */
+    private static final long ARRIVAL_GAP_NANOS = Duration.ofSeconds(5).toNanos();
+
+    private static final long LONGEST_ARRIVAL_NANOS = Duration.ofSeconds(45).toNanos();
+
+    /** Nodes of one kind are taken to be equally fast until they are measured. */
+    Function<NodeId, String> kinds = _ -> "";
+
+    /** The swarm's nodes, on or off. */
+    int expected;
+
+    private long arrivingSinceNanos;
+    private long arrivingUntilNanos = Long.MIN_VALUE;
+
+    boolean isLarge() {
+        return Math.max(expected, members.size()) > ControlPlane.SMALL_SWARM;
+    }
+
+    int size() {
+        return members.size();
+    }
+
+    /** A new node has come. */
+    void arrived(long nowNanos) {
+        arrivingSinceNanos = nowNanos < arrivingUntilNanos ? arrivingSinceNanos : nowNanos;
+        arrivingUntilNanos = nowNanos + ARRIVAL_GAP_NANOS;
+    }
+
+    /** Whether more nodes are likely to come in a moment, which would outdate any plan. */
+    boolean isGrowing(long nowNanos) {
+        return isLarge() && nowNanos < arrivingUntilNanos && nowNanos - arrivingSinceNanos < LONGEST_ARRIVAL_NANOS;
+    }
 
     void put(Member node) {
         members.put(node.id(), node);

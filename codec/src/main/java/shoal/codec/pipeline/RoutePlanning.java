@@ -52,6 +52,14 @@ record RoutePlanning(
 
     private void gather(RouteJob gathering) {
         int here = roster.working().size();
+        if (roster.isGrowing(turn.nowNanos())
+                && routes.interrupted == null
+                && layers.holdings().isEmpty()) {
+            gathering.deadlineNanos = turn.after(DISCOVERY);
+            routes.waitingFor = "the machines that are starting";
+            routes.advanced();
+            return;
+        }
         if (here >= routes.needed) {
             gathering.deadlineNanos = NEVER;
             gathering.outdated = false;

@@ -159,6 +159,7 @@ public record Standing(List<List<NodeId>> holders) {
         var computing = new HashSet<NodeId>();
         holders.stream().filter(all -> !all.isEmpty()).forEach(all -> computing.add(all.getFirst()));
         Spare best = null;
+        boolean isBestHeld = false;
         for (PlacementPlanner.Candidate node : nodes) {
             if (computing.contains(node.id())) {
                 continue;
@@ -176,26 +177,19 @@ public record Standing(List<List<NodeId>> holders) {
                         && privacy.allows(node.id(), shard)
                         && shardBytes.get(shard) <= node.memoryBytes() - taken
                         && (idle || holders.get(shard).size() < 2);
-                if (may && (best == null || isBetter(spare, best, nodes))) {
+                boolean isHeld = node.held().contains(shard);
+                int byCopies = best == null
+                        ? -1
+                        : Integer.compare(
+                                holders.get(shard).size(),
+                                holders.get(best.shard()).size());
+                if (may && (byCopies < 0 || byCopies == 0 && isHeld && !isBestHeld)) {
                     best = spare;
+                    isBestHeld = isHeld;
                 }
             }
         }
         return best;
-    }
-
-    private boolean isBetter(Spare one, Spare other, List<PlacementPlanner.Candidate> nodes) {
-        int byCopies = Integer.compare(
-                holders.get(one.shard()).size(), holders.get(other.shard()).size());
-        if (byCopies != 0) {
-            return byCopies < 0;
-        }
-        return heldBy(one, nodes) && !heldBy(other, nodes);
-    }
-
-    private static boolean heldBy(Spare spare, List<PlacementPlanner.Candidate> nodes) {
-        return nodes.stream()
-                .anyMatch(node -> node.id().equals(spare.node()) && node.held().contains(spare.shard()));
     }
 
     private Standing replaced(int shard, List<NodeId> nodes) {

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.wire.Frame;
 
 /**
@@ -225,12 +227,19 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
                                         witness.fresh() && (witness.lease() == null || holder(witness) != null)));
     }
 
-    /** Returns the nodes on whose next word a decision waits. */
+    /** Returns the nodes on whose next word a decision waits. Of many that still back another it names a few, and the next when those yield. */
     public Set<NodeId> awaited(long nowNanos) {
         boolean decides = isWorking() || state == State.LOOKING && nowNanos >= patientUntil;
-        return decides
-                ? witnesses.keySet().stream().filter(node -> !mayUse(node)).collect(Collectors.toSet())
-                : Set.of();
+        var awaited = new HashSet<NodeId>();
+        int polled = 0;
+        for (Map.Entry<NodeId, Witness> each : decides ? witnesses.entrySet() : Set.<Map.Entry<NodeId, Witness>>of()) {
+            Witness witness = each.getValue();
+            boolean holdsUp = isWorking() || holder(witness) != null || witnesses.size() <= ControlPlane.SMALL_SWARM;
+            if (!mayUse(each.getKey()) && (!witness.fresh() || holdsUp && polled++ < ControlPlane.SMALL_SWARM)) {
+                awaited.add(each.getKey());
+            }
+        }
+        return awaited;
     }
 
     @Override
@@ -413,8 +422,9 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
             raiseTerm(fence);
         }
         if (hasRival() && isConfirmed(lastNanos)) {
+            Map<NodeId, Long> backers = holders().collect(Collectors.groupingBy(id -> id, Collectors.counting()));
             Contender strongest = witnesses.values().stream()
-                    .flatMap(witness -> Stream.ofNullable(contender(witness)))
+                    .flatMap(witness -> Stream.ofNullable(contender(witness, backers)))
                     .min(Contender.STRONGEST)
                     .orElseThrow();
             if (!strongest.id().equals(self)) {
@@ -424,12 +434,12 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         }
     }
 
-    private @Nullable Contender contender(Witness witness) {
+    private @Nullable Contender contender(Witness witness, Map<NodeId, Long> backers) {
         NodeId holder = holder(witness);
         Frame.Lease lease = witness.lease();
         return holder == null || lease == null
                 ? null
-                : new Contender(holder, holders().filter(holder::equals).count(), lease.settled(), lease.seniority());
+                : new Contender(holder, backers.getOrDefault(holder, 0L), lease.settled(), lease.seniority());
     }
 
     private int fence(Predicate<Witness> counts) {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
@@ -144,6 +145,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public boolean isStuck() {
         return working
                 && ready() == null
+                && !roster.isGrowing(turn.nowNanos())
                 && (routes.job == null
                         || routes.job.phase == Phase.GATHERING
                         || routes.job.phase == Phase.PLANNING && setbacks.why() != null);
@@ -198,9 +200,23 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         rebalancing.requests = requests;
     }
 
+    /**
+     * Tells what is known of the swarm before its nodes come.
+     *
+     * @param nodes how many it has, on or off
+     * @param kinds as in {@link LikeSpeeds.Told}. One node of each kind gets layers, so that its speed becomes known
+     * @hidden
+     */
+    @Internal
+    public void expect(int nodes, Function<NodeId, String> kinds) {
+        roster.expected = nodes;
+        roster.kinds = kinds;
+    }
+
     @Override
     public List<UpkeepEffect> handle(UpkeepInput input, long now) {
         turn.begin(now);
+        boolean needsOtherSpares = layers.followDemand();
         switch (input) {
             case UpkeepInput.Found(ModelParts parts, List<LayerRange> cut) -> {
                 layers.found(parts, cut);
@@ -260,12 +276,13 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             case UpkeepInput.NotPassed(Epoch epoch, String why) -> tendIf(canaries.notPassed(epoch, why));
             case UpkeepInput.Tick() -> tick();
         }
+        tendIf(needsOtherSpares);
         return turn.effects();
     }
 
     @Override
     public long deadlineNanos() {
-        return Math.min(routes.deadlineNanos(), rebalancing.deadlineNanos());
+        return Math.min(Math.min(routes.deadlineNanos(), layers.deadlineNanos()), rebalancing.deadlineNanos());
     }
 
     private void rest() {
@@ -280,6 +297,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     }
 
     private void came(Member node) {
+        if (working && !roster.has(node.id())) {
+            roster.arrived(turn.nowNanos());
+        }
         roster.put(node);
         roster.leaves(node.id(), false);
         if (node.memoryBytes() == 0) {
@@ -298,6 +318,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     }
 
     private void went(NodeId node, String why) {
+        layers.pauseSpares();
         roster.remove(node);
         if (layers.isModelKnown()) {
             layers.holdings().without(node);
@@ -400,9 +421,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
         if (routes.job == null && routes.serving instanceof Way way) {
             layers.tidyIfDue();
+            layers.unloadSurplus();
             if (room.takeReasonToRejoin(way) instanceof String why) {
                 loading.move(way.cut(), way.nodes(), why);
-            } else {
+            } else if (turn.answers() > 0 || !roster.isGrowing(turn.nowNanos())) {
                 rebalancing.searchIfDue(way);
             }
         }

@@ -58,6 +58,10 @@ final class Admissions {
         files = new FileWatch(effects);
     }
 
+    boolean hasWaiting() {
+        return byModel.values().stream().anyMatch(own -> own.longestWaiting() != null);
+    }
+
     void watchFiles() {
         watchesFiles = true;
     }

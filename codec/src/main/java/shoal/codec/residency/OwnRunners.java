@@ -43,8 +43,12 @@ final class OwnRunners {
         return all.values().stream().collect(Collectors.toMap(each -> each.start.file(), each -> each.runner));
     }
 
-    /** Returns whether one has started or stopped. */
-    boolean follow(Map<String, Load> plan, SwarmReports swarm) {
+    boolean any() {
+        return !all.isEmpty();
+    }
+
+    /** Returns whether one has started or stopped. Outside of the control plane only a leader stays, since its end would cost a failover. */
+    boolean follow(Map<String, Load> plan, SwarmReports swarm, boolean isController) {
         boolean may = swarm.coordinators().contains(self);
         boolean changed = false;
         for (Running each : List.copyOf(all.values())) {
@@ -57,6 +61,7 @@ final class OwnRunners {
                 each.model = listed; // It has found its file by name, and must end too if that is saved again.
             }
             boolean stays = load != null
+                    && (isController || each.runner.state().leads())
                     && load.edition().equals(each.model.edition())
                     && !hasWrongWeights(each, swarm.models().get(file));
             if (!may || !stays && !each.runner.busy()) {
@@ -69,7 +74,7 @@ final class OwnRunners {
         for (Load load : plan.values()) {
             String file = load.file();
             // The answers of a model that is leaving may still need a coordinator.
-            if (may
+            if (isController
                     && !all.containsKey(file)
                     && (!load.leaving() || swarm.isBusy(file))
                     && swarm.models().get(file) instanceof Loadable model

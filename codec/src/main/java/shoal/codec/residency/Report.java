@@ -18,6 +18,8 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.residency.SwarmSummary;
 import shoal.codec.wire.Frame;
 
 /**
@@ -52,6 +54,12 @@ public record Report(
     }
 
     public Frame.Residency toFrame() {
+        return toFrame(SwarmSummary.NONE);
+    }
+
+    /** @hidden */
+    @Internal
+    public Frame.Residency toFrame(SwarmSummary summary) {
         var out = new ByteWriter()
                 .putLong(boot)
                 .putVarint(serial)
@@ -98,6 +106,9 @@ public record Report(
             each.getValue().write(out.putText(each.getKey()));
             out.putVarint(each.getValue().gpuBytes());
         });
+        if (!summary.equals(SwarmSummary.NONE)) {
+            summary.write(out);
+        }
         return new Frame.Residency(out.asBuffer());
     }
 
@@ -114,6 +125,23 @@ public record Report(
     public static Report of(Frame.Residency frame) {
         var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
         return decoder.withWords(decoder.report());
+    }
+
+    /**
+     * The summary that follows a report, or {@link SwarmSummary#NONE}.
+     *
+     * @hidden
+     */
+    @Internal
+    public static SwarmSummary summaryOf(Frame.Residency frame) {
+        var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
+        decoder.withWords(decoder.report());
+        return decoder.in.remaining() == 0 ? SwarmSummary.NONE : SwarmSummary.read(decoder.in);
+    }
+
+    /** Whether requests of that machine's clients run or wait. */
+    boolean hasRequests() {
+        return demands.values().stream().anyMatch(demand -> !demand.running().isEmpty() || demand.waitedMillis() >= 0);
     }
 
     private record Decoder(ByteCursor in) {

@@ -5,6 +5,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,14 +13,18 @@ import java.util.Set;
 import java.util.stream.Stream;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.internal.residency.ServingNodes;
+import shoal.codec.internal.residency.SwarmSummary;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.Supply;
 
 /**
  * Keeps one process's {@link SwarmPicture}, and takes its part in loading on demand. Machines exchange {@link Report}s. The first coordinator of the roster that answers
- * is the {@link Steward}, and the others copy its plan. A model is loaded while coordinators run for it.
+ * is the {@link Steward}, and the others copy its plan. A model is loaded while coordinators run for it, on the machines of the
+ * {@link ControlPlane}.
  *
  * <p>Nothing is stored and nothing is elected. Each side of a partition has a steward. When they meet, the earlier one first takes over the
  * other's loads, and only then is it followed, so no change of steward unloads a model.
@@ -33,6 +38,8 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     /** A picture that is read again within this time is not refreshed for it. */
     private static final long FRESH_NANOS = Duration.ofSeconds(2).toNanos();
 
+    private static final long FRESH_AMONG_MANY_NANOS = Duration.ofSeconds(5).toNanos();
+
     /** A handful settle any input. No report, however wrong, may hold the event loop for ever. */
     private static final int MAX_STEPS = 32;
 
@@ -40,7 +47,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private final long boot;
     private long memoryBytes;
     private final List<ResidencyEffect> effects = new ArrayList<>();
-    private final Neighbours neighbours = new Neighbours();
+    private final Neighbours neighbours;
     private final LastUses uses = new LastUses();
     private final Steward steward;
     private final Admissions admissions;
@@ -63,12 +70,15 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private long serial;
     private long beatNanos = Long.MAX_VALUE;
     private long searchNanos;
+    private SwarmSummary summary = SwarmSummary.NONE;
+    private long summaryNanos;
 
     /** @param boot a random number other than 0 */
     public Residency(NodeId self, long boot, long memoryBytes) {
         this.self = self;
         this.boot = boot;
         this.memoryBytes = memoryBytes;
+        neighbours = new Neighbours(self);
         steward = new Steward(self, boot, uses);
         admissions = new Admissions(self, uses, effects::add);
         runners = new OwnRunners(self, effects::add);
@@ -83,7 +93,47 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     /** The machine gives so much to models from now on. The others hear of it after the next input. */
     public void offer(long bytes) {
         memoryBytes = bytes;
-        neighbours.tellAll(false);
+        neighbours.tellAll();
+    }
+
+    /**
+     * What follows this machine's reply to a report.
+     *
+     * @hidden
+     */
+    @Internal
+    public SwarmSummary summary(long nowNanos) {
+        if (!neighbours.areMany() || !neighbours.isController(self)) {
+            return SwarmSummary.NONE;
+        }
+        SwarmReports swarm = reports(nowNanos);
+        var loads = new HashMap<Long, SwarmSummary.Use>();
+        plan.values().forEach(load -> loads.put(load.number(), use(load, swarm, nowNanos)));
+        return new SwarmSummary(neighbours.summary(), loads);
+    }
+
+    /**
+     * Takes in what has followed a reply. The reply itself must be the next input.
+     *
+     * @hidden
+     */
+    @Internal
+    public void hear(NodeId from, SwarmSummary told, long nowNanos) {
+        if (!neighbours.watchesAll() && neighbours.isController(from) && !told.equals(SwarmSummary.NONE)) {
+            neighbours.hear(told, nowNanos);
+            summary = told;
+            summaryNanos = nowNanos;
+        }
+    }
+
+    private SwarmSummary.Use use(Load load, SwarmReports swarm, long nowNanos) {
+        if (nowNanos - summaryNanos < FRESH_NANOS
+                && summary.loads().get(load.number()) instanceof SwarmSummary.Use told) {
+            return told;
+        }
+        long expiry = load.leaving() ? nowNanos : uses.expiryNanos(load.file(), swarm);
+        return new SwarmSummary.Use(
+                swarm.running(load.file()), expiry == Long.MAX_VALUE ? -1 : Math.max(0, expiry - nowNanos) / 1_000_000);
     }
 
     /** What this machine would tell another now. */
@@ -138,13 +188,13 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         ModelState.Phase phase = load.leaving()
                 ? ModelState.Phase.LEAVING
                 : Admissions.isServed(load, swarm) ? ModelState.Phase.LOADED : ModelState.Phase.LOADING;
-        long expiry = load.leaving() ? nowNanos : uses.expiryNanos(file, swarm);
+        SwarmSummary.Use use = use(load, swarm, nowNanos);
         return new ModelState(
                 file,
                 phase,
                 phase == ModelState.Phase.LOADED ? "" : reason,
-                expiry == Long.MAX_VALUE ? null : Duration.ofNanos(Math.max(0, expiry - nowNanos)),
-                swarm.running(file),
+                use.expiresInMillis() < 0 ? null : Duration.ofMillis(use.expiresInMillis()),
+                use.running(),
                 swarm.runners(load).values().stream()
                         .flatMap(runner -> runner.nodes().stream())
                         .distinct()
@@ -159,6 +209,12 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     @Override
     public List<ResidencyEffect> handle(ResidencyInput input, long nowNanos) {
         effects.clear();
+        if (input instanceof ResidencyInput.Look(boolean confirms)
+                && !confirms
+                && neighbours.areMany()
+                && nowNanos < staleNanos) {
+            return effects; // Each request reads the picture several times, and a turn passes through all reports.
+        }
         busy.forEach(file -> uses.note(file, nowNanos, Demand.UNSAID));
         boolean changed = take(input, nowNanos);
         neighbours.expire(nowNanos);
@@ -187,9 +243,10 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
 
     /** Each part reads the report that the one before has changed. */
     private boolean advance(long nowNanos) {
+        neighbours.review(runners.any());
         SwarmReports swarm = reports(nowNanos);
         return decide(swarm, nowNanos)
-                || runners.follow(plan, swarm)
+                || runners.follow(plan, swarm, neighbours.isController(self))
                 || admissions.review(plan, swarm, isOrphan, nowNanos);
     }
 
@@ -210,9 +267,17 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 if (neighbours.heard(from, report, nowNanos)) {
                     noteUses(report, nowNanos);
                 }
+                if (!neighbours.watchesAll()
+                        && report.hasRequests()
+                        && report.runners().isEmpty()) {
+                    look(
+                            false,
+                            nowNanos); // That member may have lost the controllers, and wait for this one to succeed
+                    // them.
+                }
             }
             case ResidencyInput.Answered(NodeId machine) -> neighbours.answered(machine, nowNanos);
-            case ResidencyInput.Stirred(NodeId machine) -> neighbours.tell(machine);
+            case ResidencyInput.Stirred(NodeId machine) -> neighbours.stirred(machine);
             case ResidencyInput.Unreachable(NodeId machine) -> neighbours.unreachable(machine);
             case ResidencyInput.Cards(NodeId coordinator, List<CoordinatorCard> cards) ->
                 polled.compute(coordinator, (_, _) -> cards.isEmpty() ? null : cards);
@@ -223,7 +288,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 admissions.files.supplied(file, supply, nowNanos);
             case ResidencyInput.Tick() -> {}
         }
-        return input instanceof ResidencyInput.Swarm
+        return input instanceof ResidencyInput.Swarm && !neighbours.areMany()
                 || input instanceof ResidencyInput.Acquire
                 || input instanceof ResidencyInput.Release
                 || input instanceof ResidencyInput.Unload
@@ -234,10 +299,14 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private void look(boolean confirms, long nowNanos) {
         if (confirms) {
             looks.add(nowNanos);
-            neighbours.askAll();
+            neighbours.confirm();
         } else if (nowNanos >= staleNanos) {
-            staleNanos = nowNanos + FRESH_NANOS;
-            neighbours.tellAll(false);
+            staleNanos = nowNanos + (neighbours.areMany() ? FRESH_AMONG_MANY_NANOS : FRESH_NANOS);
+            if (neighbours.areMany()) {
+                neighbours.tellCoordinators();
+            } else {
+                neighbours.tellAll();
+            }
         }
     }
 
@@ -247,7 +316,8 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 inventory.members().stream()
                         .map(Member::id)
                         .filter(id -> !id.equals(self))
-                        .toList());
+                        .toList(),
+                coordinators);
     }
 
     private void know(ResidencyInput.Swarm swarm) {
@@ -326,6 +396,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         for (NodeId id : coordinators) {
             if (swarm.reports().get(id) instanceof SwarmReports.Dated(Report report, long _)) {
                 report.plan().stream()
+                        .filter(load -> !all.containsKey(load.file()))
                         .filter(load -> report.steward() != boot || swarm.isBusy(load.file()))
                         .forEach(load -> all.putIfAbsent(load.file(), load.started()));
             }
@@ -357,18 +428,31 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private void tell(boolean changed, SwarmReports swarm, long nowNanos) {
         boolean waits = models.keySet().stream().anyMatch(swarm::isAwaited);
         boolean beats = nowNanos >= beatNanos;
-        if (changed || beats) {
-            boolean searches = beats && (nowNanos >= searchNanos || waits && isOrphan);
-            searchNanos = searches ? nowNanos + REST_NANOS : searchNanos;
-            neighbours.tellAll(searches);
+        boolean isChanging = waits || plan.values().stream().anyMatch(Load::leaving);
+
+        boolean searches = beats && (nowNanos >= searchNanos || waits && isOrphan);
+        if (searches) {
+            searchNanos = nowNanos + REST_NANOS;
+            neighbours.search();
+        }
+        if (changed) {
+            summary = SwarmSummary.NONE;
+        }
+        if (changed || searches || beats && !neighbours.areMany()) {
+            neighbours.tellAll();
+        } else if (beats && neighbours.watchesAll()) {
+            neighbours.tellCoordinators();
+        }
+        if (beats && !neighbours.watchesAll() && admissions.hasWaiting()) {
+            look(false, nowNanos);
         }
         neighbours
                 .takeDue(nowNanos)
                 .forEach(id -> effects.add(
-                        neighbours.isPartner(id)
+                        neighbours.takesReports(id)
                                 ? new ResidencyEffect.Exchange(id, report(nowNanos))
                                 : new ResidencyEffect.Probe(id)));
-        boolean isLively = waits || !busy.isEmpty() || plan.values().stream().anyMatch(Load::leaving);
+        boolean isLively = neighbours.watchesAll() ? isChanging || !busy.isEmpty() : admissions.hasWaiting();
         long expiry = plan.keySet().stream()
                 .mapToLong(file -> uses.expiryNanos(file, swarm))
                 .filter(nanos -> nanos > nowNanos)

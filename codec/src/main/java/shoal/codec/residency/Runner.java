@@ -45,6 +45,10 @@ public record Runner(
         /** It cannot get the model's header. */
         NOT_FOUND;
 
+        boolean leads() {
+            return compareTo(STANDS_BY) < 0;
+        }
+
         boolean isTrouble() {
             return this == LACKS_ROOM || this == STUCK || this == NOT_FOUND;
         }

@@ -17,8 +17,11 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.Upkeep;
@@ -53,6 +56,14 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     /** Placements keep room for a long conversation for so long after its last turn. */
     private static final long RECENT_NANOS = Duration.ofMinutes(30).toNanos();
+
+    /** Outside of a failover nothing waits for an idle node, and a leader that is overloaded must not drop dozens of them. */
+    private static final Liveness.Bounds AMONG_MANY =
+            new Liveness.Bounds(Duration.ofSeconds(1), Duration.ofSeconds(15), Duration.ofSeconds(30));
+
+    /** The standby of many nodes leaves them to the leader. Before it takes over, it asks them all anew. */
+    private static final Liveness.Bounds AS_STANDBY =
+            new Liveness.Bounds(Duration.ofSeconds(10), Duration.ofSeconds(25), Duration.ofSeconds(40));
 
     /** @param prompt a short text's tokens */
     public record WarmUp(List<Integer> prompt, long modelBytes, Duration most) {
@@ -98,6 +109,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private Set<NodeId> replicas = Set.of();
     private Set<NodeId> watched = Set.of();
     private boolean places;
+    private Liveness.Bounds idleBounds = Liveness.Bounds.LOOSE;
     private boolean isWarm;
 
     /** Whether the trial has passed, and only warms up. */
@@ -485,15 +497,41 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         }
     }
 
+    /**
+     * How the nodes are watched that no {@link UpkeepEffect.Watch} names.
+     *
+     * @hidden
+     */
+    @Internal
+    public Liveness.Bounds idleBounds() {
+        return idleBounds;
+    }
+
+    private Liveness.Bounds chooseIdleBounds() {
+        if (nodes.size() <= ControlPlane.SMALL_SWARM) {
+            return Liveness.Bounds.LOOSE;
+        }
+        if (succession.leader() != null) {
+            return AS_STANDBY;
+        }
+        boolean failsOver = ready() == null && (accepting() != null || journal.placed() != null);
+        return failsOver ? Liveness.Bounds.LOOSE : AMONG_MANY;
+    }
+
     /** Nodes whose word is awaited get heartbeats as often as those that compute. */
     private void watch() {
         var now = new HashSet<>(succession.awaited(nowNanos));
+        if (nodes.size() > ControlPlane.SMALL_SWARM && (ready() != null || journal.placed() == null)) {
+            now.clear(); // No answer waits for their word, and machines that have just started are slow to give it.
+        }
         if (nowNanos - busyNanos < REST_NANOS) {
             now.addAll(computing);
             now.addAll(replicas);
         }
-        if (!now.equals(watched)) {
+        Liveness.Bounds bounds = chooseIdleBounds();
+        if (!now.equals(watched) || !bounds.equals(idleBounds)) {
             watched = now;
+            idleBounds = bounds;
             effects.add(new CoordinatorEffect.Placement(new UpkeepEffect.Watch(now)));
         }
     }

@@ -28,13 +28,16 @@ class LinkRatesTest {
             var bursts = new Bursts();
             double bucket = 256 << 10;
             double seconds = 0;
+            long sent = 0;
             for (int burst = 0; bursts.nextBytes() > 0; burst++) {
                 double bytes = bursts.nextBytes() * GroupCost.FRAMING;
                 double took = 300e-6 + Math.max(0, bytes - bucket) * Byte.SIZE / bitsPerSecond;
                 bucket = Math.max(0, bucket - bytes);
                 seconds += took;
+                sent += stalled < 0 ? bursts.nextBytes() : 0;
                 bursts.took(Math.round(1e9 * took) + (burst == stalled ? 50_000_000 : 0));
             }
+            assertTrue(sent <= 8 << 20, sent + " bytes");
             assertEquals(
                     bitsPerSecond,
                     bursts.bitsPerSecond(),
@@ -78,6 +81,6 @@ class LinkRatesTest {
                 measured++;
             }
         }
-        assertEquals(8, measured);
+        assertEquals(5, measured);
     }
 }

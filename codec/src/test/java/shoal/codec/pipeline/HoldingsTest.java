@@ -50,13 +50,13 @@ final class HoldingsTest {
 
     @Test
     void aSpareTakesTheShardWithFewestCopiesAndThenTheOneOnItsDisk() {
-        assertEquals(List.of(holding(3, BACK)), holdings.nextSpares(List.of(member(3, 20, BACK))));
-        assertEquals(List.of(holding(4, FRONT)), holdings.nextSpares(List.of(member(4, 20, BACK))));
+        assertEquals(List.of(holding(3, BACK)), holdings.nextSpares(List.of(member(3, 20, BACK)), Integer.MAX_VALUE));
+        assertEquals(List.of(holding(4, FRONT)), holdings.nextSpares(List.of(member(4, 20, BACK)), Integer.MAX_VALUE));
     }
 
     @Test
     void whatALostNodeWasLoadingIsNoLongerCountedOn() {
-        holdings.nextSpares(List.of(member(3, 20), member(4, 20)));
+        holdings.nextSpares(List.of(member(3, 20), member(4, 20)), Integer.MAX_VALUE);
         holdings.without(id(3));
         assertFalse(holdings.planned().holdsAny(id(3)));
         assertTrue(holdings.planned().holdsAny(id(4)));
@@ -66,16 +66,16 @@ final class HoldingsTest {
     void nodesTooSmallForAShardHoldDifferentLayers() {
         assertEquals(
                 List.of(holding(3, new LayerRange(0, 0)), holding(4, new LayerRange(1, 1))),
-                holdings.nextSpares(List.of(member(3, 19), member(4, 10), member(5, 9))));
+                holdings.nextSpares(List.of(member(3, 19), member(4, 10), member(5, 9)), Integer.MAX_VALUE));
     }
 
     @Test
     void aLoadThatFailedIsTriedAgainOnlyOnceItIsForgiven() {
         List<Member> small = List.of(member(3, 10));
-        List<Holdings.Holding> reserve = holdings.nextSpares(small);
+        List<Holdings.Holding> reserve = holdings.nextSpares(small, Integer.MAX_VALUE);
         holdings.made(reserve.getFirst(), false);
-        assertEquals(List.of(), holdings.nextSpares(small));
+        assertEquals(List.of(), holdings.nextSpares(small, Integer.MAX_VALUE));
         holdings.forgiveFailures();
-        assertEquals(reserve, holdings.nextSpares(small));
+        assertEquals(reserve, holdings.nextSpares(small, Integer.MAX_VALUE));
     }
 }

@@ -191,7 +191,6 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
         List<NodeId> standbys = connected.stream()
                 .filter(each -> !each.equals(self) && origin.admits(each))
                 .distinct()
-                .sorted()
                 .toList();
         if (followers != null) {
             deadlineNanos = now + PUSH_NANOS;

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import shoal.codec.internal.member.ControlPlane;
 
 /**
  * What one seed draws: the machines, the features and the faults.
@@ -79,6 +80,15 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
 
     boolean has(Trait trait) {
         return traits.contains(trait);
+    }
+
+    /** Whether so many may coordinate that only the control plane does. */
+    boolean isOffice() {
+        return hosts.stream()
+                .filter(Host::coordinates)
+                .skip(ControlPlane.SMALL_SWARM)
+                .findAny()
+                .isPresent();
     }
 
     boolean audits() {

@@ -23,7 +23,6 @@ import shoal.codec.serving.RequestEvent;
 import shoal.codec.serving.RequestFeature;
 import shoal.codec.serving.world.SimStreams.End;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
@@ -130,15 +129,18 @@ final class SimAnswer {
     void begin() {
         door.tell("asks for " + name + ": " + prompt.size() + " + " + expected.size() + " tokens, " + audience + " "
                 + features + (images.isEmpty() ? "" : ", an image"));
-        owner.accept(new Input.Known<>(cluster.hosts.stream()
-                .filter(host -> host.spec.coordinates())
-                .map(host -> host.id)
-                .toList()));
+        discover();
         if (cluster.models.machines.get(door) instanceof SimResidency machine) {
             release = machine.route(first -> owner.accept(new Input.Begin<>(first)));
         } else {
             owner.accept(new Input.Begin<>(null));
         }
+    }
+
+    private void discover() {
+        owner.accept(new Input.Known<>(cluster.model.coordinatorsKnownTo(door).stream()
+                .map(host -> host.id)
+                .toList()));
     }
 
     void cancel() {
@@ -199,22 +201,31 @@ final class SimAnswer {
                 attempt = cluster.model
                         .open(door, at)
                         .onClose(() -> owner.accept(new Input.Broken<>(number, "the stream broke")));
-                attempt.send(far -> new Attempt(at, far, number, progress).begin());
+                attempt.send(far -> {
+                    if (cluster.model.coordinator(at) == null) {
+                        far.close();
+                    } else {
+                        new Attempt(at, far, number, progress).begin();
+                    }
+                });
             }
             case Effect.Stop<RequestEvent> _ -> Objects.requireNonNull(attempt).close();
             case Effect.Ask<RequestEvent>(NodeId id) -> {
                 SimHost at = cluster.host(id);
-                cluster.model.<Duty>ask(
+                var none = new Input.Replied<RequestEvent>(id, null, "");
+                cluster.model.<Input<RequestEvent>>ask(
                         door,
                         at,
                         reply -> reply.accept(
-                                at.coordinator().state.duty(at.process().nowNanos())),
-                        duty -> owner.accept(new Input.Replied<>(
-                                id,
-                                duty,
-                                duty == Duty.NOT_READY ? at.coordinator().state.whyNotReady() : "")));
+                                cluster.model.coordinator(at) instanceof SimCoordinator there
+                                        ? new Input.Replied<>(
+                                                id,
+                                                there.state.duty(at.process().nowNanos()),
+                                                there.state.whyNotReady())
+                                        : none),
+                        replied -> owner.accept(replied == null ? none : replied));
             }
-            case Effect.Discover<RequestEvent>() -> {}
+            case Effect.Discover<RequestEvent>() -> discover();
             case Effect.Deliver<RequestEvent>(RequestEvent event) -> receive((RequestEvent.Token) event);
             case Effect.End<RequestEvent>(RequestEvent event) -> end(event);
             case Effect.Fail<RequestEvent>(String why) -> end(new RequestEvent.Failed(ErrorCode.NOT_READY, why));

@@ -101,6 +101,11 @@ final class SimFaults {
                                 other.process().after(cluster.random.nextInt(1, 30), () -> watch.ended(process)));
             }
         }
+        if (cluster.scenario.isOffice()) {
+            cluster.models
+                    .living()
+                    .forEach(other -> other.host.process().after(SimStreams.IDLE_MILLIS, () -> other.lost(host)));
+        }
         return () -> {
             host.isDown = false;
             host.start(false);

@@ -26,6 +26,7 @@ final class SimHeartbeat {
     private final SimHost other;
     private final Listener listener;
     private final Consumer<Liveness.Input> liveness;
+    private final Liveness detector;
     private @Nullable End stream;
     private @Nullable SimProcess wired;
     private boolean lost;
@@ -37,17 +38,18 @@ final class SimHeartbeat {
         this.host = host;
         this.other = other;
         this.listener = listener;
-        liveness = host.process()
-                .drive(
-                        new Liveness(close, Liveness.Bounds.LOOSE),
-                        new Liveness.Input.Tick(),
-                        this::carryOut,
-                        () -> stopped);
+        detector = new Liveness(close, Liveness.Bounds.LOOSE);
+        liveness = host.process().drive(detector, new Liveness.Input.Tick(), this::carryOut, () -> stopped);
         host.process().after(0, () -> liveness.accept(new Liveness.Input.Reached()));
     }
 
     boolean isLost() {
         return lost;
+    }
+
+    SimHeartbeat whileIdle(Liveness.Bounds bounds) {
+        detector.whileIdle(bounds, host.process().nowNanos());
+        return this;
     }
 
     void watchClosely(boolean closely) {

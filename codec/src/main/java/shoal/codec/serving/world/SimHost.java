@@ -21,6 +21,7 @@ final class SimHost {
     private final Map<SimModel, SimKvDisk> kvDisks = new HashMap<>();
 
     int fullDisks;
+    long sentMessages;
 
     /** Whether a fault keeps its process from running, or is about to. */
     boolean isDown;
@@ -41,7 +42,8 @@ final class SimHost {
     void start(boolean leads) {
         process = new SimProcess(cluster.simulation);
         cluster.models().forEach(model -> model.boot(this));
-        SimCoordinator coordinator = spec.coordinates() ? cluster.model.addCoordinator(this) : null;
+        SimCoordinator coordinator =
+                spec.coordinates() && !cluster.scenario.isOffice() ? cluster.model.addCoordinator(this) : null;
         cluster.streams.review();
         if (coordinator != null) {
             coordinator.start(leads);

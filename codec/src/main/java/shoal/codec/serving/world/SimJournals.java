@@ -30,8 +30,8 @@ final class SimJournals implements SimHeartbeat.Listener {
     }
 
     void look() {
-        for (SimHost other : host.cluster.hosts) {
-            if (other != host && other.spec.coordinates() && !asked.containsKey(other)) {
+        for (SimHost other : model.coordinatorsKnownTo(host)) {
+            if (other != host && !asked.containsKey(other)) {
                 End stream = model.open(host, other).onClose(() -> {
                     asked.remove(other);
                     if (other.id.equals(coordinator.state.succession().leader())) {

@@ -7,11 +7,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Privacy;
 import shoal.codec.serving.world.SimStreams.End;
@@ -86,6 +88,17 @@ final class SimModel {
                 tell(host, other, coordinator -> coordinator.nodes.meet(host));
             }
         }
+    }
+
+    /** In a small swarm, these are all that may coordinate. */
+    List<SimHost> coordinatorsKnownTo(SimHost host) {
+        Set<NodeId> running =
+                cluster.scenario.isOffice() && cluster.models.machines.get(host) instanceof SimResidency machine
+                        ? machine.coordinatorsOf(this)
+                        : null;
+        return cluster.hosts.stream()
+                .filter(other -> running == null ? other.spec.coordinates() : running.contains(other.id))
+                .toList();
     }
 
     SimCoordinator addCoordinator(SimHost host) {

@@ -61,7 +61,7 @@ final class SimModels {
     SimModels(Cluster cluster) {
         this.cluster = cluster;
         random = cluster.simulation.random("models", 0);
-        isOn = random.nextInt(4) == 0 && !cluster.sizes.isReal();
+        isOn = random.nextInt(4) == 0 && !cluster.sizes.isReal() && !cluster.scenario.isOffice();
         List<Sizes.Hardware> memories = cluster.hosts.stream()
                 .map(host -> new Sizes.Hardware(host.spec.older() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
                 .toList();
@@ -105,7 +105,7 @@ final class SimModels {
     }
 
     void start(SimHost host) {
-        if (isOn && !host.spec.older()) {
+        if ((isOn || cluster.scenario.isOffice()) && !host.spec.older()) {
             var machine = new SimResidency(this, host, disks.computeIfAbsent(host, _ -> new SimDisk.Stored()));
             machines.put(host, machine);
             machine.start();

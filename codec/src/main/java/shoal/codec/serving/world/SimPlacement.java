@@ -116,6 +116,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
                 if (member != null && !leavesAlone(node)) {
                     known.put(node, member);
                     watched.computeIfAbsent(node, _ -> new SimHeartbeat(model, host, node, Liveness.Bounds.CLOSE, this))
+                            .whileIdle(coordinator.state.idleBounds())
                             .watchClosely(close.contains(node.id));
                     if (!isLost(node)) {
                         feed(new UpkeepInput.Came(member));
@@ -231,7 +232,9 @@ final class SimPlacement implements SimHeartbeat.Listener {
             case UpkeepEffect.Watch(Set<NodeId> nodes) -> {
                 close = nodes;
                 List.copyOf(watched.entrySet())
-                        .forEach(each -> each.getValue().watchClosely(nodes.contains(each.getKey().id)));
+                        .forEach(each -> each.getValue()
+                                .whileIdle(coordinator.state.idleBounds())
+                                .watchClosely(nodes.contains(each.getKey().id)));
             }
             case UpkeepEffect.Note(boolean _, String text) -> coordinator.tell("notes: " + text);
             default -> {} // They change only speeds and messages.
@@ -280,8 +283,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
     /** Runs at the node, which tells all coordinators what it has loaded. */
     private void announce(SimHost node) {
         Member now = model.node(node).describe();
-        cluster.hosts.stream()
-                .filter(other -> other.spec.coordinates())
+        model.coordinatorsKnownTo(node)
                 .forEach(other -> model.tell(node, other, there -> {
                     if (!there.state.succession().isWorking()) {
                         there.nodes.describe(node, now);

@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.residency.ServingNodes;
+import shoal.codec.internal.residency.SwarmSummary;
 import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelList;
@@ -156,6 +157,16 @@ final class SimResidency {
     SwarmPicture picture() {
         driver.accept(new ResidencyInput.Disk(host.id, disk.report(), true));
         return state.picture(process.nowNanos());
+    }
+
+    /** The connection with that machine has timed out. */
+    void lost(SimHost other) {
+        driver.accept(new ResidencyInput.Stirred(other.id));
+    }
+
+    /** The machines that its picture knows to run a coordinator. */
+    Set<NodeId> coordinatorsOf(SimModel model) {
+        return Set.copyOf(state.picture(process.nowNanos()).coordinatorsOf(model.file));
     }
 
     void confirm(Runnable then) {
@@ -332,9 +343,10 @@ final class SimResidency {
     /** The main model's coordinator runs from the start, also in the seeds that have no further models. */
     private void start(ResidencyEffect.Start task) {
         SimModel model = models.of(task.file());
-        SimCoordinator own = model.isMain() ? host.coordinator() : model.addCoordinator(host);
+        boolean runs = model.isMain() && !host.cluster.scenario.isOffice();
+        SimCoordinator own = runs ? host.coordinator() : model.addCoordinator(host);
         coordinators.put(own, new Started(task, Runner.STARTING));
-        if (!model.isMain()) {
+        if (!runs) {
             host.tell("loads " + task.file());
             own.startOnceItKnows(task.machines(), task.leads());
         }
@@ -344,7 +356,8 @@ final class SimResidency {
     private void stop(SimModel model, boolean unloads) {
         host.tell("drops " + model.file);
         SimCoordinator own = Objects.requireNonNull(model.coordinator(host));
-        Violation.unless(!model.isMain(), "the model that must stay is dropped");
+        Violation.unless(
+                !model.isMain() || !unloads && host.cluster.scenario.isOffice(), "the model that must stay is dropped");
         Violation.unless(own.state.requestCount() == 0, "an answer of " + model.file + " is cut off");
         Violation.unless(
                 !unloads
@@ -358,6 +371,9 @@ final class SimResidency {
     /** @param report null for a probe */
     private void exchange(SimHost with, @Nullable Report report) {
         SimStreams.End stream = host.cluster.streams.open(host, with, models.random);
+        if (host.cluster.scenario.isOffice()) {
+            stream.onClose(() -> driver.accept(new ResidencyInput.Unreachable(with.id)));
+        }
         models.exchangedNanos = host.cluster.simulation.nowNanos();
         Consumer<SimResidency> disks = disks();
         stream.send(far -> {
@@ -373,9 +389,12 @@ final class SimResidency {
                     ? new ResidencyInput.Answered(with.id)
                     : new ResidencyInput.Heard(with.id, other.state.report(other.process.nowNanos()));
             Consumer<SimResidency> theirs = other == null ? _ -> {} : other.disks();
+            SwarmSummary summary =
+                    other == null || report == null ? SwarmSummary.NONE : other.state.summary(other.process.nowNanos());
             far.send(_ -> {
                 stream.close();
                 theirs.accept(this);
+                state.hear(with.id, summary, process.nowNanos());
                 driver.accept(reply);
             });
         });

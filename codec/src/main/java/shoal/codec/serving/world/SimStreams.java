@@ -15,7 +15,7 @@ import shoal.codec.sim.Stalls;
  * peer does not run. Each end then gives up by its own clock, and tells the other nothing.
  */
 final class SimStreams {
-    private static final int IDLE_MILLIS = 10_000;
+    static final int IDLE_MILLIS = 10_000;
     private static final int DIAL_MILLIS = 5_000;
 
     /** A network with longer delays is Wi-Fi, which also loses packets and {@link Stalls}. */
@@ -79,6 +79,7 @@ final class SimStreams {
         void send(Consumer<End> message) {
             if (!closed) {
                 unsent.add(message);
+                host.sentMessages += host == target ? 0 : 1;
                 flush();
             }
         }

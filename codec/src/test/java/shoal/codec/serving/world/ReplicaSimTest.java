@@ -73,6 +73,8 @@ class ReplicaSimTest {
         var clients = new SimClients(Collections.nCopies(8, DESK), Sizes.MODEL_CONTEXT);
         seconds(clients, 0, "50+20 50+20");
         assertEquals(3, clients.leader().engine().pipelines());
+        seconds(clients, 0, "40+200 ".repeat(8).strip()); // Further spares load for a demand that lasts.
+        clients.runFor(601);
         seconds(clients, 0, "60+20 60+20 60+20 60+20 60+20");
         assertEquals(6, clients.leader().engine().pipelines());
     }

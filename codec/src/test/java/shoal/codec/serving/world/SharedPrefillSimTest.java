@@ -15,6 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Epoch;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.serving.Coordinator;
 
@@ -54,6 +55,9 @@ class SharedPrefillSimTest {
                 .limit(count)
                 .toList();
         SimClients clients = swarm(machines);
+        if (count > ControlPlane.SMALL_SWARM) {
+            await(clients.ask(text(3, TOKENS), 3)); // The further spares load during the first long prompt.
+        }
         await(clients.ask(text(1, 5_000), 3));
         assertAtLeast(
                 share,

@@ -111,12 +111,16 @@ record StatusRoutes(
         if (!models.demand().isOn()) {
             throw ApiException.notFound("a coordinator's role keeps its model loaded; shoal up loads models on demand");
         }
-        models.pictures().whole(false).onFailure(request::fail).onSuccess(swarm -> {
-            ObjectNode json = Replies.object();
-            json.putArray("models")
-                    .addAll(swarm.loads().stream().map(this::load).toList());
-            Replies.write(request, 200, json);
-        });
+        models.pictures()
+                .whole(false)
+                .compose(models.pictures()::withUses)
+                .onFailure(request::fail)
+                .onSuccess(swarm -> {
+                    ObjectNode json = Replies.object();
+                    json.putArray("models")
+                            .addAll(swarm.loads().stream().map(this::load).toList());
+                    Replies.write(request, 200, json);
+                });
     }
 
     private ObjectNode load(ModelState state) {

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -30,6 +31,8 @@ import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.link.LinkVerticle;
+import shoal.verticles.membership.Gossip;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -86,6 +89,8 @@ final class MachineVerticles {
                         profile.cluster().name(),
                         announced,
                         membership.clock())
+                .withClients(connected ->
+                        membership.records() instanceof SwarmBook book ? Gossip.dhtClients(book, connected) : Set.of())
                 .remembering(table));
         if (machine.has(Part.SEEDER)) {
             all.add(new PieceServerVerticle(quic, files, bus, profile));

@@ -104,14 +104,15 @@ public final class SwarmView {
 
     /** Returns the roster, which members are online, and what they have. Any thread may call it. */
     Future<Reply.Members> members() {
-        Future<List<Reply.Copies>> copies = copies();
+        Future<List<Reply.Copies>> copies = copies(false);
         return picture(true)
                 .compose(this::members)
                 .compose(roster -> copies.map(all -> new Reply.Members(roster, book.isAdministrator(), all)));
     }
 
-    private Future<List<Reply.Copies>> copies() {
-        return onLoop(() -> bus.ask(Addresses.COPIES, true)).otherwise(List.of());
+    /** @param all false if it is enough to know that no model depends on one machine. Each open page asks that every few seconds */
+    private Future<List<Reply.Copies>> copies(boolean all) {
+        return onLoop(() -> bus.ask(Addresses.COPIES, all)).otherwise(List.of());
     }
 
     private Future<Reply.Roster> members(SwarmPicture swarm) {
@@ -129,7 +130,7 @@ public final class SwarmView {
 
     /** Adds what the coordinators report to the {@link #members}. Any thread may call it. */
     Future<Reply.Status> status() {
-        Future<List<Reply.Copies>> copies = copies();
+        Future<List<Reply.Copies>> copies = copies(true);
         return picture(true)
                 .compose(swarm -> members(swarm)
                         .compose(roster -> models(swarm).compose(models -> {

@@ -12,8 +12,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,6 +60,9 @@ public final class DhtVerticle extends VerticleBase {
     private final Map<Long, Query> queries = new HashMap<>();
     private final Map<Hash256, List<Promise<Integer>>> announcing = new HashMap<>();
     private @Nullable SavedTable saved;
+    private Function<Set<NodeId>, Set<NodeId>> clientsAmong = _ -> Set.of();
+    private Set<NodeId> clients = Set.of();
+    private Set<PeerConnection> servers = Set.of();
     private boolean isSaving;
     private boolean failedToSave;
     private List<Endpoint> advertised = List.of();
@@ -97,6 +103,16 @@ public final class DhtVerticle extends VerticleBase {
         return this;
     }
 
+    /**
+     * Call it before the verticle is deployed.
+     *
+     * @param given takes the connected peers, and names the nodes that are to be asked nothing
+     */
+    public DhtVerticle withClients(Function<Set<NodeId>, Set<NodeId>> given) {
+        clientsAmong = given;
+        return this;
+    }
+
     /** How many contacts the routing table held at its last effect; from any thread. */
     public int contactCount() {
         return contactCount;
@@ -117,8 +133,11 @@ public final class DhtVerticle extends VerticleBase {
         vertx.setPeriodic(CLOCK_CHECK_MILLIS, _ -> {
             followWallClock();
             followAddresses();
+            endpoint.connected().onSuccess(this::followServers);
             save();
         });
+        followServers(List.of());
+        endpoint.onPeer(_ -> endpoint.connected().onSuccess(this::followServers));
         endpoint.onStream(StreamKind.DHT, this::answer);
         bus.answerLocally(Addresses.FIND_PROVIDERS, this::findProviders);
         bus.answerLocally(Addresses.ANNOUNCE, this::announce);
@@ -140,6 +159,27 @@ public final class DhtVerticle extends VerticleBase {
 
     private long readEpochMillisAtZero() {
         return wallClock.millis() - TimeUnit.NANOSECONDS.toMillis(MachineDriver.nowNanos());
+    }
+
+    /** A server on a new connection may have restarted, and few others have what it has lost. */
+    private void followServers(List<PeerConnection> connected) {
+        Set<NodeId> now =
+                clientsAmong.apply(connected.stream().map(PeerConnection::id).collect(Collectors.toSet()));
+        if (now.isEmpty() && clients.isEmpty()) {
+            return;
+        }
+        Set<PeerConnection> before = servers;
+        clients = now;
+        servers = connected.stream()
+                .filter(peer -> peer.isReachable() && !now.contains(peer.id()))
+                .collect(Collectors.toSet());
+        dht.useServers(
+                id -> !now.contains(id),
+                servers.stream()
+                        .filter(peer -> !before.contains(peer))
+                        .map(PeerConnection::contact)
+                        .toList());
+        driver.feed(new Dht.Tick());
     }
 
     private void followAddresses() {

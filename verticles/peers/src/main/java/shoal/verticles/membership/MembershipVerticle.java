@@ -22,6 +22,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.dht.DhtKeys;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.member.NotAdmittedException;
 import shoal.codec.member.Roster;
@@ -105,8 +106,8 @@ public final class MembershipVerticle extends VerticleBase {
         members = memberIds();
         right = book.right();
         subscriptions.add(book.onChange(() -> context.runOnContext(_ -> changed())));
-        book.records()
-                .values()
+        book.records().values().stream()
+                .filter(replica -> replica != book.rosters)
                 .forEach(replica ->
                         subscriptions.add(replica.onChange(() -> context.runOnContext(_ -> exchangeWithAll()))));
         book.usage().onCount(() -> context.runOnContext(_ -> counted()));
@@ -199,10 +200,18 @@ public final class MembershipVerticle extends VerticleBase {
 
     /** An administrator also calls on all members, which may know none of those that are left. */
     private void call() {
-        Stream<Member> others = book.isAdministrator() && book.administration().hasActs()
-                ? book.roster().members().stream()
-                : book.roster().successors().limit(book.isOwner() ? 0 : CALLED_SUCCESSORS);
-        Stream.concat(book.administrators().stream(), others.map(Member::id))
+        Roster roster = book.roster();
+        Stream<NodeId> others;
+        if (book.isAdministrator() && book.administration().hasActs()) {
+            others = roster.members().stream().map(Member::id);
+        } else if (roster.members().size() > ControlPlane.SMALL_SWARM) {
+            others = ControlPlane.of(roster, _ -> false).controllers().stream();
+        } else {
+            others = roster.successors()
+                    .limit(book.isOwner() ? 0 : CALLED_SUCCESSORS)
+                    .map(Member::id);
+        }
+        Stream.concat(book.administrators().stream(), others)
                 .filter(id -> !id.equals(book.machine()))
                 .forEach(this::call);
     }
@@ -248,7 +257,7 @@ public final class MembershipVerticle extends VerticleBase {
     }
 
     private Future<?> exchangeWithAll() {
-        return peers.connected()
+        return Gossip.audience(peers, book)
                 .compose(all -> Future.join(all.stream().map(exchange::with).toList()));
     }
 

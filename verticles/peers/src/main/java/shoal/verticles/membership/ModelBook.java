@@ -14,6 +14,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFacts;
@@ -104,11 +105,7 @@ public final class ModelBook extends Replica<ModelList> {
 
     /** Whether this machine hands whole models out while others are off: as the standby, or as a member that was invited for files. */
     public boolean isMirroredHere() {
-        return book.right() == Right.FILES
-                || book.roster()
-                        .standby()
-                        .filter(first -> first.id().equals(book.machine()))
-                        .isPresent();
+        return book.right() == Right.FILES || ControlPlane.isMirror(book.roster(), book.machine());
     }
 
     public ModelList list() {

@@ -71,6 +71,8 @@ public final class CoordinatorVerticle extends VerticleBase {
     /** The wall clock runs ahead of the monotonic one by so much only if the machine has slept. */
     private static final long SLEEP_MILLIS = 4000;
 
+    private static final int REVIEW_SECONDS_AT_REST = 10;
+
     private final Environment environment;
     private final Peers endpoint;
     private final CommandBus bus;
@@ -94,6 +96,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private JournalStreams journal;
     private LoadReporter loading;
     private Future<?> meeting;
+    private long restSeconds;
     private boolean warmsUp;
     private boolean stopped;
     private @Nullable Future<Model> search;
@@ -286,11 +289,16 @@ public final class CoordinatorVerticle extends VerticleBase {
         loading.found();
         driver.feed(new Succession.Input.Begin(task.leads()));
         vertx.setPeriodic(1000, _ -> {
-            cache.review();
-            upkeep.reviewContext();
-            loading.report();
-            if (wantsSibling) {
-                siblings.look(generators.get(), loading.spareBytes());
+            boolean rests = driver.state() instanceof Coordinator state
+                    && state.ready() != null
+                    && !state.upkeep().looksForBetter();
+            if (!rests || ++restSeconds % REVIEW_SECONDS_AT_REST == 0) {
+                cache.review();
+                upkeep.reviewContext();
+                loading.report();
+                if (wantsSibling) {
+                    siblings.look(generators.get(), loading.spareBytes());
+                }
             }
             long before = clockOffsetMillis;
             clockOffsetMillis = clockOffsetMillis();

@@ -1,5 +1,6 @@
 package shoal.verticles.coordinator;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -7,15 +8,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Succession;
+import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.CoordinatorInput;
 import shoal.codec.serving.EngineInput;
@@ -39,6 +44,9 @@ import shoal.verticles.peer.Peers;
 final class JournalStreams implements Heartbeats.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(JournalStreams.class);
 
+    /** In a large swarm the DHT is needed only to find roles with a profile, and each lookup brings a signed record of every member. */
+    private static final long ROLE_LOOKUP_NANOS = Duration.ofMinutes(2).toNanos();
+
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
@@ -58,6 +66,8 @@ final class JournalStreams implements Heartbeats.Listener {
     private final Set<NodeId> outdated = new HashSet<>();
     private List<Contact> known = List.of();
     private boolean searches;
+    private boolean stopped;
+    private long lookupNanos = System.nanoTime();
 
     JournalStreams(Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, CoordinatorDriver driver) {
         this.endpoint = endpoint;
@@ -78,6 +88,7 @@ final class JournalStreams implements Heartbeats.Listener {
     }
 
     void stop() {
+        stopped = true;
         watch.stop();
         Stream.of(asked.values(), followers.values(), keptOut)
                 .flatMap(Collection::stream)
@@ -89,21 +100,42 @@ final class JournalStreams implements Heartbeats.Listener {
 
     /** A lookup waits long for a machine that has just died, so those of the last one are asked at once. */
     void look() {
-        known.forEach(this::ask);
-        if (!searches) {
+        bus.picture(false)
+                .onComplete(swarm -> look(
+                        swarm.succeeded() && swarm.result().machines().size() > ControlPlane.SMALL_SWARM
+                                ? swarm.result()
+                                : null));
+    }
+
+    /** @param large the picture of a large swarm, whose members are all listed as coordinators although few run one */
+    private void look(@Nullable SwarmPicture large) {
+        if (stopped) {
+            return;
+        }
+        Predicate<Contact> mayRun = other -> large == null || !large.machines().containsKey(other.id());
+        known.stream().filter(mayRun).forEach(this::ask);
+        if (large != null) {
+            large.others()
+                    .cards()
+                    .forEach(card -> endpoint.connect(card.coordinator())
+                            .map(PeerConnection::contact)
+                            .onSuccess(this::ask));
+        }
+        if (!searches && (large == null || System.nanoTime() - lookupNanos >= 0)) {
             searches = true;
+            lookupNanos = System.nanoTime() + ROLE_LOOKUP_NANOS;
             Coordinators.listed(bus, profile.cluster().name(), endpoint.nodeId())
                     .onComplete(_ -> searches = false)
                     .onFailure(failure -> LOG.debug("the DHT was not asked: {}", failure.getMessage()))
                     .onSuccess(found -> {
                         known = found;
-                        found.forEach(this::ask);
+                        found.stream().filter(mayRun).forEach(this::ask);
                     });
         }
     }
 
     private void ask(Contact other) {
-        if (asked.containsKey(other.id()) || !asking.add(other.id())) {
+        if (stopped || asked.containsKey(other.id()) || !asking.add(other.id())) {
             return;
         }
         endpoint.connect(other)
@@ -154,7 +186,7 @@ final class JournalStreams implements Heartbeats.Listener {
     }
 
     void follow(NodeId leader) {
-        watch.serve(Set.of(leader));
+        watch.serve(Set.of(leader), Liveness.Bounds.LOOSE);
         LOG.info("stands by for coordinator {}", leader.toShortHex());
     }
 

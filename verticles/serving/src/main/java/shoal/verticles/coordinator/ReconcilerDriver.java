@@ -37,6 +37,7 @@ import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -82,6 +83,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     private final Groups groups;
     private final CacheReviews cache;
     private boolean fitsAlone;
+    private int expectedNodes;
 
     ReconcilerDriver(
             Peers endpoint,
@@ -124,6 +126,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
                         profile,
                         members,
                         expertOrders,
+                        orders.links(),
                         () -> driver.state() instanceof Coordinator state && state.requestCount() > 0),
                 this::layout);
         audits.oversee(groups);
@@ -148,7 +151,11 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
                 members.update(node).onSuccess(_ -> described(node));
             }
         });
-        return audits.start().otherwiseEmpty().andThen(_ -> members.start());
+        Future<?> counted = bus.picture(false)
+                .onSuccess(swarm -> expectedNodes = (int) swarm.inventory().members().stream()
+                        .filter(member -> member.right().includes(Right.COMPUTE))
+                        .count());
+        return Future.join(audits.start(), counted).otherwiseEmpty().andThen(_ -> members.start());
     }
 
     void stop() {
@@ -163,6 +170,10 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
     /** The coordinator has begun, and has heard of no node yet. */
     void found(Model known) {
         members.require(known.needs());
+        state().upkeep()
+                .expect(
+                        expectedNodes,
+                        id -> members.get(id) instanceof Result.Capabilities node ? Placer.kindOf(node) : "");
         cache.review();
         feed(new UpkeepInput.Found(placing.parts(known), known.shardRanges()));
         members.ids().forEach(this::joined);
@@ -408,7 +419,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
             case UpkeepEffect.Covered(int shards) ->
                 reached(Milestone.LAYERS_COVERED, "every node has its shards; " + shards + " are covered");
             case UpkeepEffect.StandBy(var spares) -> driver.feed(new EngineInput.Spares(members.contacts(spares)));
-            case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes);
+            case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes, state().idleBounds());
             case UpkeepEffect.Relieve(NodeId node) -> watch.relieve(node);
             case UpkeepEffect.Waiting(String reason) -> bus.tell(Addresses.WAITING, new Local.Waiting(reason, false));
             case UpkeepEffect.Note(boolean warning, String text) ->

@@ -10,11 +10,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelList;
@@ -28,6 +31,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.membership.Gossip;
 import shoal.verticles.membership.OlderPeers;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
@@ -50,6 +54,7 @@ final class DiskSurveys {
     private final Callable<DiskReport> own;
     private final Notes<Heard> heard;
     private final OlderPeers older;
+    private final AtomicReference<ModelList> toldList;
 
     /** What a machine last said of its files, for while it is off. @param report in base64 */
     record Heard(String machine, String report) {}
@@ -62,6 +67,7 @@ final class DiskSurveys {
         this.peers = peers;
         this.book = book;
         this.own = own;
+        toldList = new AtomicReference<>(book.models().list());
         older = new OlderPeers(context, book);
         heard = notes(book);
         remembered(book)
@@ -90,24 +96,67 @@ final class DiskSurveys {
                         .onFailure(
                                 failure -> stream.refuse(ErrorCode.MALFORMED, String.valueOf(failure.getMessage())))));
         peers.onPeer(peer -> {
-            if (peer.welcome() != null) {
+            if (peer.welcome() != null
+                    && (!isLarge()
+                            || ControlPlane.of(book.roster(), _ -> false).includes(peer.id())
+                            || book.isOwner())) {
                 exchange(peer, false);
             }
         });
-        call();
+        if (isLarge()) {
+            context.executeBlocking(this::ownReport, false);
+            spread();
+        } else {
+            call(_ -> true);
+        }
     }
 
-    /** Tells the connected machines, which tell theirs. */
+    private boolean isLarge() {
+        return book.roster().members().size() > ControlPlane.SMALL_SWARM;
+    }
+
+    /** The models' listeners are also told of each new member, which changes no disk. */
+    void spreadIfListChanged() {
+        ModelList list = book.models().list();
+        if (!list.equals(toldList.getAndSet(list)) || !isLarge()) {
+            spread();
+        }
+    }
+
     void spread() {
-        context.runOnContext(_ -> peers.connected().onSuccess(all -> all.forEach(peer -> exchange(peer, false))));
+        context.runOnContext(_ ->
+                Gossip.audience(peers, book).onSuccess(all -> all.forEach(peer -> exchange(peer, false))));
     }
 
     /** Asks the members that are not known to be off, which also brings the lists into step. It blocks. */
     Survey survey() {
+        return survey(_ -> true);
+    }
+
+    /** In a large swarm, the same among the controllers alone if they are enough: they usually have each model. */
+    Survey surveyUntil(Predicate<Survey> isEnough) {
+        if (isLarge()) {
+            SwarmPicture swarm = bus.await(bus.picture(false));
+            ControlPlane plane = ControlPlane.of(book.roster(), id -> swarm.presence(id) == SwarmPicture.Presence.OFF);
+            Survey all = survey(plane::includes);
+            var asked = new Survey(
+                    all.list(),
+                    all.machines().stream()
+                            .filter(seen -> plane.includes(seen.member().id()))
+                            .toList());
+            if (isEnough.test(asked)) {
+                return asked;
+            }
+        }
+        return survey();
+    }
+
+    private Survey survey(Predicate<NodeId> whom) {
         ModelList list;
         do { // A report from before a change would lack the new model.
             list = book.models().list();
-            bus.await(Future.<Void>future(done -> context.runOnContext(_ -> call().onComplete(_ -> done.complete()))));
+            bus.await(Future.<Void>future(
+                    done -> context.runOnContext(_ -> call(whom).onComplete(_ -> done.complete()))));
         } while (!list.equals(book.models().list()));
         return bus.await(bus.picture(false)).survey(list);
     }
@@ -117,10 +166,10 @@ final class DiskSurveys {
     }
 
     /** The picture says for whom it is worth waiting. */
-    private Future<?> call() {
+    private Future<?> call(Predicate<NodeId> whom) {
         var asked = new HashMap<NodeId, Future<?>>();
-        for (Member member : book.roster().members()) {
-            NodeId id = member.id();
+        for (NodeId id :
+                book.roster().members().stream().map(Member::id).filter(whom).toList()) {
             asked.put(
                     id,
                     id.equals(book.machine())

@@ -111,7 +111,10 @@ public final class ModelsVerticle extends VerticleBase {
         bus.listen(Addresses.FILE_SEEDED, _ -> changed(false));
         var supplies = new Supplies(host, peers, disks);
         bus.answerLocally(Addresses.SUPPLY, file -> onThread(() -> supplies.of(file)));
-        bus.answerLocally(Addresses.COPIES, _ -> onThread(() -> ModelCopies.of(book.models(), disks.survey())));
+        bus.answerLocally(
+                Addresses.COPIES,
+                all -> onThread(
+                        () -> ModelCopies.of(book.models(), all ? disks.survey() : disks.surveyUntil(this::isSafe))));
         bus.listen(Addresses.FILE_GONE, _ -> {
             keeper.fileChanged();
             changed(true);
@@ -122,9 +125,19 @@ public final class ModelsVerticle extends VerticleBase {
                 keeper.stir(false);
             }
         });
-        stopListening = book.models().onChange(() -> changed(true));
+        stopListening = book.models().onChange(() -> {
+            disks.spreadIfListChanged();
+            keeper.stir(true);
+        });
         disks.start();
         keeper.stir(false);
+    }
+
+    private boolean isSafe(Survey some) {
+        return ModelCopies.of(book.models(), some).stream()
+                .allMatch(model -> model.whole()
+                        && model.lostWith().isEmpty()
+                        && model.trouble().isEmpty());
     }
 
     private void changed(boolean doubts) {

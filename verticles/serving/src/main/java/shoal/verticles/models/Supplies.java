@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
@@ -49,14 +50,19 @@ final class Supplies {
         this.disks = disks;
     }
 
-    Supply of(String servedFile) {
-        Survey survey = disks.survey();
-        ModelFiles files = host.book()
+    private @Nullable ModelFiles filesOf(String servedFile, Survey survey) {
+        return host.book()
                 .inventory()
                 .model(servedFile)
                 .flatMap(model -> survey.list().find(model.name()))
                 .map(ModelEntry::files)
                 .orElse(null);
+    }
+
+    Supply of(String servedFile) {
+        Survey survey = disks.surveyUntil(some -> !(filesOf(servedFile, some) instanceof ModelFiles listed)
+                || some.standing(listed).state() == Survey.State.READY);
+        ModelFiles files = filesOf(servedFile, survey);
         List<NodeId> connected = host.bus().await(peers.connected()).stream()
                 .filter(peer -> peer.role() != Role.CLIENT && peer.right() != Right.GUEST)
                 .map(PeerConnection::id)

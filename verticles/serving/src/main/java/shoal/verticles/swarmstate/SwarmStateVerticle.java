@@ -10,6 +10,7 @@ import java.util.Deque;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.SwarmSummary;
 import shoal.codec.models.Supply;
 import shoal.codec.residency.Report;
 import shoal.codec.residency.Residency;
@@ -113,8 +114,10 @@ public final class SwarmStateVerticle extends VerticleBase {
         }
         Future.succeededFuture(frame)
                 .map(told -> heard(stream.peer(), told))
-                .compose(_ -> later(() -> residency.report(MachineDriver.nowNanos())))
-                .onSuccess(own -> stream.send(own.toFrame()).onSuccess(_ -> stream.end()))
+                .compose(_ -> later(() -> residency
+                        .report(MachineDriver.nowNanos())
+                        .toFrame(residency.summary(MachineDriver.nowNanos()))))
+                .onSuccess(own -> stream.send(own).onSuccess(_ -> stream.end()))
                 .onFailure(failure -> stream.refuse(ErrorCode.MALFORMED, "that is no report: " + failure.getMessage()));
     }
 
@@ -122,6 +125,8 @@ public final class SwarmStateVerticle extends VerticleBase {
         Report report = Report.of((Frame.Residency) frame);
         if (from.right() == Right.COORDINATE) {
             bus.tell(Addresses.RUNNERS, report.runners());
+            SwarmSummary summary = Report.summaryOf((Frame.Residency) frame);
+            context.runOnContext(_ -> residency.hear(from.id(), summary, MachineDriver.nowNanos()));
         }
         feed(new ResidencyInput.Heard(from.id(), report));
         return report;

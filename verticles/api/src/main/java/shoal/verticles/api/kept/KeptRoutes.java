@@ -71,7 +71,7 @@ public final class KeptRoutes {
         models = completions.models();
         this.bodies = bodies;
         this.askers = askers;
-        standbys = new Standbys(peers, cluster);
+        standbys = new Standbys(peers, cluster, models.pictures());
         copies = new AnswerCopies(
                 vertx, standbys, new AnswerWriter.Shared(vertx, bodies, completions, metrics, tracer, askers::person));
         shelf = copies.shelf();

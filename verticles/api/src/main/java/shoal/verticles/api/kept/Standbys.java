@@ -3,6 +3,7 @@ package shoal.verticles.api.kept;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -13,12 +14,13 @@ import shoal.codec.internal.kept.CopyMessage;
 import shoal.codec.internal.kept.CopyReply;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.verticles.api.routing.Pictures;
 import shoal.verticles.client.CoordinatorPages;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
 /** Carries messages about kept answers to the machines that may coordinate, and so may see text. */
-record Standbys(Peers peers, String cluster) {
+record Standbys(Peers peers, String cluster, Pictures pictures) {
     /** Calls the listener for each standby that connects. */
     void onConnect(Consumer<NodeId> listener) {
         peers.onPeer(peer -> {
@@ -32,13 +34,23 @@ record Standbys(Peers peers, String cluster) {
         return peer.isCoordinatorOf(cluster) && peer.has(Feature.KEPT_ANSWERS);
     }
 
+    /** The first ones get the copies. Those that run coordinators come first, since every member is connected to them. */
     Future<List<NodeId>> connected() {
         return peers.connected()
                 .map(all -> all.stream()
                         .filter(this::isStandby)
                         .map(PeerConnection::id)
                         .distinct()
+                        .sorted()
                         .toList())
+                .compose(all -> all.size() <= CopyMessage.COPIES
+                        ? Future.succeededFuture(all)
+                        : pictures.whole(false)
+                                .map(swarm -> all.stream()
+                                        .sorted(Comparator.comparing(id -> swarm.cards().stream()
+                                                .noneMatch(card ->
+                                                        card.coordinator().equals(id))))
+                                        .toList()))
                 .otherwise(List.of());
     }
 

@@ -34,7 +34,11 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
                         request, models.pictures().current(request).map(new OllamaModels(models.pictures())::tags)));
         router.get("/api/ps")
                 .handler(request -> send(
-                        request, models.pictures().current(request).map(new OllamaModels(models.pictures())::running)));
+                        request,
+                        models.pictures()
+                                .current(request)
+                                .compose(models.pictures()::withUses)
+                                .map(new OllamaModels(models.pictures())::running)));
         router.post("/api/show")
                 .handler(request -> send(
                         request,

@@ -21,6 +21,9 @@ import shoal.verticles.driver.MachineDriver;
 
 /** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
 public final class OwnedAnswer {
+    /** A coordinator takes seconds to start, so the picture need not be read at each question. */
+    private static final long DISCOVERY_PAUSE_NANOS = 1_000_000_000;
+
     /** A pause that is shorter needs no explanation, and a longer one needs none more often. */
     private static final long WORD_NANOS = Duration.ofSeconds(2).toNanos();
 
@@ -41,6 +44,7 @@ public final class OwnedAnswer {
     private final MachineDriver<Input<Local>, Effect<Local>> driver;
     private @Nullable Attempt attempt;
     private Local.@Nullable GenerationAccepted accepted;
+    private long discoveryNanos = System.nanoTime();
     private boolean hasBegun;
     private boolean hasMoved;
     private boolean cancelled;
@@ -138,8 +142,12 @@ public final class OwnedAnswer {
                                                         .equals(model.facts().digest())
                                         ? replied(coordinator, reply)
                                         : new Input.Replied<>(coordinator, null, "")));
-            case Effect.Discover<Local>() ->
-                proxy.coordinators(model).onSuccess(known -> driver.feed(new Input.Known<>(known)));
+            case Effect.Discover<Local>() -> {
+                if (System.nanoTime() - discoveryNanos >= 0) {
+                    discoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
+                    proxy.coordinators(model).onSuccess(known -> driver.feed(new Input.Known<>(known)));
+                }
+            }
             case Effect.Deliver<Local> _
             when !hasBegun && tab.refusal() instanceof String why -> {
                 cancel();

@@ -14,6 +14,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
@@ -54,6 +55,16 @@ public final class Pictures {
 
     public Future<SwarmPicture> whole(boolean confirmed) {
         return (confirmed ? bus.picture(true) : unconfirmed.ask()).onSuccess(swarm -> inventory = swarm.inventory());
+    }
+
+    /** For the models' requests and keep-alives, which a member of a large swarm learns only by asking its controllers. */
+    public Future<SwarmPicture> withUses(SwarmPicture swarm) {
+        return isLarge() ? whole(true) : Future.succeededFuture(swarm);
+    }
+
+    /** By the picture that was read last. */
+    boolean isLarge() {
+        return inventory.members().size() > ControlPlane.SMALL_SWARM;
     }
 
     /** A request that another machine has handed on sees this machine's coordinators alone. */

@@ -40,10 +40,18 @@ import tools.jackson.databind.JsonNode;
 public final class ProxyClient {
     static final long WATCH_MILLIS = 250;
 
+    /** The members of a large swarm pause so many times as long as a reply took, or their questions would keep a busy coordinator busy. */
+    private static final int PAUSE_TO_QUESTION = 20;
+
+    private static final long LONGEST_FRESH_MILLIS = 3000;
+
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
 
     /** So long the reply of a coordinator that serves is given to further answers, which bounds the questions of a crowd. */
     private static final long FRESH_MILLIS = 50;
+
+    /** This is still less than the silence after which an answer asks. */
+    private static final long FRESH_AMONG_MANY_MILLIS = 350;
 
     private final Peers peers;
     private final Pictures pictures;
@@ -85,9 +93,19 @@ public final class ProxyClient {
                             .compose(peer -> duty(peer, model))
                             .timeout(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
             duties.put(key, asked);
+            long begunNanos = System.nanoTime();
             asked.onComplete((reply, failure) -> {
-                if (failure == null && reply.duty() == Duty.SERVING) {
-                    vertx().setTimer(FRESH_MILLIS, _ -> duties.remove(key));
+                long freshMillis = Math.max(
+                        failure == null && reply.duty() == Duty.SERVING
+                                ? pictures.isLarge() ? FRESH_AMONG_MANY_MILLIS : FRESH_MILLIS
+                                : 0,
+                        pictures.isLarge()
+                                ? Math.min(
+                                        LONGEST_FRESH_MILLIS,
+                                        PAUSE_TO_QUESTION * (System.nanoTime() - begunNanos) / 1_000_000)
+                                : 0);
+                if (freshMillis > 0) {
+                    vertx().setTimer(freshMillis, _ -> duties.remove(key));
                 } else {
                     duties.remove(key);
                 }

@@ -26,6 +26,7 @@ import shoal.codec.group.GroupPlan;
 import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlanner;
@@ -71,6 +72,7 @@ public final class GroupChoice {
             Profile profile,
             Members members,
             ExpertOrders experts,
+            MeasuredLinks links,
             BooleanSupplier answering) {
         this.answering = answering;
         this.endpoint = endpoint;
@@ -78,7 +80,7 @@ public final class GroupChoice {
         this.members = members;
         this.experts = experts;
         this.placing = placing;
-        surveys = new Surveys(endpoint, members);
+        surveys = new Surveys(endpoint, members, links);
     }
 
     /** A node is given its orders. @param current whether it has {@link shoal.codec.wire.Feature#GROUP_RATES} */
@@ -155,13 +157,22 @@ public final class GroupChoice {
                     var ways = new HashSet<>(GroupPlanner.ways(unsurveyed(facts, pinged)));
                     // A node that was busy when it was pinged may seem far.
                     ways.addAll(GroupPlanner.ways(unsurveyed(facts, LinkTimes.LOCAL)));
-                    return ways;
+                    return toMeasure(facts, ways);
                 })
                 .compose(surveys::measure)
                 .compose(_ -> question(facts, Map.of()))
-                .compose(hoped -> onWorker(() -> GroupPlanner.waysToGauge(hoped)))
+                .compose(hoped -> onWorker(() -> toMeasure(facts, GroupPlanner.waysToGauge(hoped))))
                 .compose(ways -> surveys.gauge(withoutRunning(ways, present), answering)
                         .compose(_ -> question(facts, surveys.rates().awaited(ways))));
+    }
+
+    /** Many nodes meet at switches, so each one's link to the leader stands for its links to the other helpers. */
+    private static Set<Distances.Way> toMeasure(GroupFacts facts, Set<Distances.Way> ways) {
+        return facts.nodes().size() <= ControlPlane.SMALL_SWARM
+                ? ways
+                : ways.stream()
+                        .filter(way -> facts.layout().leaders().contains(way.from()))
+                        .collect(Collectors.toSet());
     }
 
     /** A running group is judged by its own times, and the fetch of its rows would lower a measurement. */

@@ -67,7 +67,16 @@ record GroupFacts(
             LinkTimes rough,
             Map<Set<NodeId>, Long> roundTrips,
             Map<Set<NodeId>, Double> bitsPerSecond,
-            Map<Set<NodeId>, String> unlinked) {}
+            Map<Set<NodeId>, String> unlinked) {
+        /** A pair that was not measured is as slow as the slower one's link to the leader. */
+        double bitsPerSecond(NodeId one, NodeId other, NodeId leader) {
+            return bitsPerSecond.get(Set.of(one, other)) instanceof Double measured
+                    ? measured
+                    : one.equals(leader) || other.equals(leader)
+                            ? GroupQuestion.Network.USUAL_BITS_PER_SECOND
+                            : Math.min(bitsPerSecond(one, leader, leader), bitsPerSecond(other, leader, leader));
+        }
+    }
 
     boolean isForced() {
         return profile.coordinator().groups().equals("always");
@@ -113,7 +122,7 @@ record GroupFacts(
                                 .host()
                                 .equals(Objects.requireNonNull(all.get(b)).host())
                         ? GroupQuestion.Network.LOOPBACK_BITS_PER_SECOND
-                        : known.bitsPerSecond().getOrDefault(Set.of(a, b), GroupQuestion.Network.USUAL_BITS_PER_SECOND),
+                        : known.bitsPerSecond(a, b, layout.leaders().getFirst()),
                 known.unlinked());
         return new GroupQuestion(
                 stages,

@@ -14,6 +14,12 @@ import shoal.codec.group.Assignment;
 public final class GroupOrders {
     private final Map<Groups, List<Assignment>> byCoordinator = new HashMap<>();
 
+    private final MeasuredLinks links = new MeasuredLinks();
+
+    public MeasuredLinks links() {
+        return links;
+    }
+
     void put(Groups coordinator, List<Assignment> groups) {
         byCoordinator.compute(coordinator, (_, _) -> groups.isEmpty() ? null : groups);
     }

@@ -3,6 +3,7 @@ package shoal.verticles.coordinator.groups;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -27,6 +28,7 @@ import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.group.Serves;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
@@ -40,6 +42,7 @@ import shoal.verticles.peer.Peers;
 public final class Groups {
     private static final Logger LOG = LoggerFactory.getLogger(Groups.class);
     private static final Duration ANSWER = Duration.ofSeconds(5);
+    private static final Duration ASK_ALL = Duration.ofMinutes(1);
 
     /** A group, and the last word of those of its members that have answered. */
     public record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {
@@ -90,6 +93,7 @@ public final class Groups {
     private Future<?> round = Future.succeededFuture();
 
     private boolean due;
+    private long askedAllNanos = System.nanoTime();
     private Overseer overseer = new Overseer() {};
 
     /** @param pipeline gives the one that takes requests, or null */
@@ -215,14 +219,30 @@ public final class Groups {
         }
     }
 
+    /** Of many nodes, those that have reported and are in no group are asked only now and then. */
+    private Collection<NodeId> concerned(List<Assignment> groups) {
+        Set<NodeId> all = members.ids();
+        if (all.size() <= ControlPlane.SMALL_SWARM || System.nanoTime() - askedAllNanos >= ASK_ALL.toNanos()) {
+            askedAllNanos = System.nanoTime();
+            return all;
+        }
+        return all.stream()
+                .filter(node -> !(reports.get(node) instanceof GroupMessage.Report last)
+                        || !last.groups().isEmpty()
+                        || hasHelper(node)
+                        || !groupsOf(node, groups).isEmpty())
+                .toList();
+    }
+
     private Future<?> tell() {
         List<Assignment> groups = overseer.admit(ordered, reports);
         var answers = new HashMap<NodeId, GroupMessage.Report>();
         var asked = new ArrayList<Future<?>>();
         orders.put(this, groups);
         // A coordinator that stands by has no pipeline, and must not disturb the nodes.
-        for (NodeId node :
-                groups.isEmpty() && pipeline.get() == null && formed.isEmpty() ? List.<NodeId>of() : members.ids()) {
+        for (NodeId node : groups.isEmpty() && pipeline.get() == null && formed.isEmpty()
+                ? List.<NodeId>of()
+                : concerned(groups)) {
             Result.Capabilities known = Objects.requireNonNull(members.get(node));
             asked.add(tell(known.contact(), groupsOf(node, groups))
                     .onSuccess(report -> answers.put(node, report))

@@ -31,12 +31,15 @@ final class Surveys {
     private final Peers endpoint;
     private final Members members;
     private final Distances distances = new Distances();
-    private final LinkRates rates = new LinkRates();
+    private final MeasuredLinks links;
+    private final LinkRates rates;
 
     /** Rounds of measuring rates follow each other, since each would lower the other. */
     private Future<?> gauging = Future.succeededFuture();
 
-    Surveys(Peers endpoint, Members members) {
+    Surveys(Peers endpoint, Members members, MeasuredLinks links) {
+        this.links = links;
+        rates = links.rates;
         this.endpoint = endpoint;
         this.members = members;
     }
@@ -72,7 +75,7 @@ final class Surveys {
      */
     Future<?> gauge(Set<Distances.Way> ways, BooleanSupplier answering) {
         gauging = gauging.transform(_ -> {
-            rates.retain(members.ids());
+            members.working().forEach(node -> links.met(node.contact()));
             var free = new HashMap<NodeId, Future<?>>();
             for (Distances.Way way : ways) {
                 Future<?> done = Future.join(

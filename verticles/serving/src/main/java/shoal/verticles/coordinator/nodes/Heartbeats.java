@@ -44,6 +44,7 @@ public final class Heartbeats {
     private final NetClient wires;
     private final Map<NodeId, Watched> watched = new HashMap<>();
     private Set<NodeId> serving = Set.of();
+    private Liveness.Bounds idle = Liveness.Bounds.LOOSE;
 
     /** Receives the changes. */
     public interface Listener {
@@ -112,10 +113,15 @@ public final class Heartbeats {
         forget(node);
     }
 
-    /** These are watched closely, all others loosely. */
-    public void serve(Set<NodeId> nodes) {
+    /** These are watched closely. @param others as for {@link Liveness#whileIdle} */
+    public void serve(Set<NodeId> nodes, Liveness.Bounds others) {
+        List<Watched> changed = watched.values().stream()
+                .filter(each -> !others.equals(idle)
+                        || serving.contains(each.contact.id()) != nodes.contains(each.contact.id()))
+                .toList();
         serving = Set.copyOf(nodes);
-        watched.values().forEach(Watched::tellPace);
+        idle = others;
+        changed.forEach(Watched::tellPace);
     }
 
     public boolean isLost(NodeId node) {
@@ -153,6 +159,7 @@ public final class Heartbeats {
 
     private final class Watched {
         private final Contact contact;
+        private final Liveness liveness = new Liveness(close, Liveness.Bounds.LOOSE);
         private final MachineDriver<Liveness.Input, Liveness.Effect> driver;
         private Availability availability = Availability.WORKING;
         private @Nullable FrameStream stream;
@@ -167,8 +174,7 @@ public final class Heartbeats {
 
         Watched(Contact contact) {
             this.contact = contact;
-            driver = new MachineDriver<>(
-                    vertx, new Liveness(close, Liveness.Bounds.LOOSE), new Liveness.Input.Tick(), this::carryOut);
+            driver = new MachineDriver<>(vertx, liveness, new Liveness.Input.Tick(), this::carryOut);
         }
 
         void start() {
@@ -177,6 +183,7 @@ public final class Heartbeats {
         }
 
         void tellPace() {
+            liveness.whileIdle(idle, MachineDriver.nowNanos());
             driver.feed(new Liveness.Input.Serves(serving.contains(contact.id())));
         }
 

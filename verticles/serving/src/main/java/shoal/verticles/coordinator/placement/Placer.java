@@ -32,6 +32,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.internal.pipeline.PlacementPolicy;
 import shoal.codec.internal.pipeline.PlacementPolicy.Occasion;
 import shoal.codec.metainfo.ModelManifest;
@@ -510,9 +511,13 @@ public final class Placer {
     /** How fast each node is taken to be with this model's weights; empty if none has told. */
     public static Map<NodeId, LikeSpeeds.Settled> speeds(Model model, Collection<Result.Capabilities> nodes) {
         return LikeSpeeds.of(nodes.stream()
-                .map(node -> new LikeSpeeds.Told(
-                        node.node(), node.kernels() + " on " + node.cores() + " cores", measured(model, node)))
+                .map(node -> new LikeSpeeds.Told(node.node(), kindOf(node), measured(model, node)))
                 .toList());
+    }
+
+    /** As {@link LikeSpeeds.Told#kind}. */
+    public static String kindOf(Result.Capabilities node) {
+        return node.kernels() + " on " + node.cores() + " cores";
     }
 
     /** What a node would reach with all of the model; 0 while it is not measured. */
@@ -544,7 +549,7 @@ public final class Placer {
 
     // ------------------------------------------------------------------------------------------- ways
 
-    /** Between this machine and each node, and, while these are not too many, between all of them. */
+    /** Between this machine and each node. Two nodes that are both near to it are near to each other, so many nodes time only the far pairs. */
     private Future<?> measureWays(List<Result.Capabilities> nodes) {
         long now = System.nanoTime();
         var contacts = nodes.stream().map(Result.Capabilities::contact).toList();
@@ -552,16 +557,29 @@ public final class Placer {
                 Stream.concat(Stream.of(endpoint.nodeId()), contacts.stream().map(Contact::id))
                         .collect(Collectors.toSet()),
                 now);
-        boolean pairwise = contacts.size() <= MAX_PAIRWISE;
-        var asking = new ArrayList<Future<?>>();
         var mine = contacts.stream()
                 .filter(contact -> !roundTrips.isFresh(endpoint.nodeId(), contact.id(), now))
                 .toList();
-        if (!mine.isEmpty()) {
-            asking.add(RoundTrips.measure(endpoint, mine)
-                    .onSuccess(trips -> trips.forEach((node, nanos) -> learn(endpoint.nodeId(), node, nanos))));
+        Future<?> own = mine.isEmpty()
+                ? Future.succeededFuture()
+                : RoundTrips.measure(endpoint, mine)
+                        .onSuccess(trips -> trips.forEach((node, nanos) -> learn(endpoint.nodeId(), node, nanos)));
+        if (contacts.size() <= ControlPlane.SMALL_SWARM) {
+            return Future.join(own, measurePairs(contacts, now)).otherwiseEmpty();
         }
-        for (int i = 0; pairwise && i < contacts.size(); i++) {
+        return own.transform(_ -> {
+            LinkTimes known = links();
+            return measurePairs(
+                    contacts.stream()
+                            .filter(node -> known.nanos(endpoint.nodeId(), node.id()) > LinkTimes.LOCAL_NANOS)
+                            .toList(),
+                    now);
+        });
+    }
+
+    private Future<?> measurePairs(List<Contact> contacts, long now) {
+        var asking = new ArrayList<Future<?>>();
+        for (int i = 0; contacts.size() <= MAX_PAIRWISE && i < contacts.size(); i++) {
             NodeId node = contacts.get(i).id();
             List<Contact> others = contacts.subList(i + 1, contacts.size()).stream()
                     .filter(contact -> !roundTrips.isFresh(node, contact.id(), now))

@@ -273,7 +273,7 @@ final class HeartbeatsTest {
                     news.add(new News.Heard(heard));
                 }
             });
-            watch.serve(Set.of(contact.id()));
+            watch.serve(Set.of(contact.id()), Liveness.Bounds.LOOSE);
             watch.over(contact);
             made.complete(watch);
         });
