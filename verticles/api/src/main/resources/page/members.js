@@ -2,18 +2,20 @@
 
 import { ask, lookUp, reasonOf, repeat } from "./api.js";
 import { byId, copyButton, element, update } from "./dom.js";
+import { showFolded } from "./folded-list.js";
 import { dotted } from "./format.js";
 import { isPersonal } from "./key.js";
 import { qrCode } from "./qr.js";
 
 /**
  * @typedef {{name: string, role: string, online: boolean}} Member
- * @typedef {{model: string, machines: {machine: string, percent: number}[], whole: boolean, lost_with: string[]}} Copies
+ * @typedef {{model: string, machines: {machine: string, percent: number}[], whole: boolean, lost_with: string[], trouble: string}} Copies
  * @typedef {{machine: string, may_invite: boolean, invites_here: boolean, members: Member[], copies?: Copies[]}} Roster
  * @typedef {{code: string, qr: string[], local_only: boolean}} Invitation
  */
 
 const REFRESH_MILLIS = 5000;
+const MOST_NAMED = 3;
 const LOCAL_ONLY = "This swarm listens on loopback, so only this machine can join. Start it without --listen-addr.";
 
 const dialog = byId("invite-dialog", HTMLDialogElement);
@@ -49,21 +51,44 @@ function show(roster) {
   byId("invite-elsewhere", HTMLElement).hidden = isPersonal() || roster.invites_here;
   byId("invite-unproven", HTMLElement).hidden = isPersonal() || roster.may_invite || !roster.invites_here;
   update(
+    byId("troubles", HTMLElement),
+    troubles(roster).map((line) => element("li", {}, line)),
+  );
+  showFolded(
     byId("members", HTMLElement),
-    roster.members.map(({ name, role, online }) =>
-      element(
-        "li",
-        { "data-online": String(online) },
-        element("b", { class: "dot" }, name),
-        element("small", {}, dotted(role, name === roster.machine ? "this one" : online ? "online" : "off")),
-        ...holdings(roster, name, role).map((line) => element("small", { class: "holding" }, line)),
-      ),
-    ),
+    byId("other-members", HTMLDetailsElement),
+    roster.members.map(({ name, role, online }) => {
+      const state = online ? "online" : "off";
+      const isNeeded = roster.copies?.some(({ lost_with }) => lost_with.includes(name));
+      return {
+        item: element(
+          "li",
+          { "data-online": String(online) },
+          element("b", { class: "dot" }, name),
+          element("small", {}, dotted(role, name === roster.machine ? "this one" : state)),
+          ...holdings(roster, name, role).map((line) => element("small", { class: "holding" }, line)),
+        ),
+        alike: name === roster.machine || role === "owner" || isNeeded ? "" : state,
+      };
+    }),
   );
 }
 
+/** @param {Roster} roster */
+function troubles({ members, copies = [] }) {
+  const off = members.filter(({ online }) => !online).map(({ name }) => name);
+  const named =
+    off.length > MOST_NAMED + 1
+      ? `${off.slice(0, MOST_NAMED).join(", ")} and ${off.length - MOST_NAMED} more`
+      : off.join(", ");
+  return [
+    ...copies.filter(({ trouble }) => trouble).map(({ model, trouble }) => `${model}: ${trouble}`),
+    ...(off.length ? [`${named} ${off.length === 1 ? "is" : "are"} off.`] : []),
+  ];
+}
+
 /**
- * What the swarm would lose with a machine, and how far a standby's copies are.
+ * What the swarm would lose with a machine, and how much a standby has of the models that still depend on one machine.
  * @param {Roster} roster
  * @param {string} name
  * @param {string} role
@@ -71,9 +96,11 @@ function show(roster) {
 function holdings({ members, copies = [] }, name, role) {
   if (members.length < 2 || !copies.length) return [];
   const lost = copies.filter(({ lost_with }) => lost_with.includes(name)).map(({ model }) => model);
-  const partial = copies.flatMap(({ model, machines }) => {
+  const partial = copies.flatMap(({ model, machines, lost_with }) => {
     const percent = machines.find(({ machine }) => machine === name)?.percent ?? 0;
-    return role === "standby" && percent < 100 ? [`${percent}\u00a0% of ${model}`] : [];
+    return role === "standby" && lost_with.length && percent > 0 && percent < 100
+      ? [`${percent}\u00a0% of ${model}`]
+      : [];
   });
   return [
     ...(partial.length ? [`Has ${partial.join(", ")}.`] : []),

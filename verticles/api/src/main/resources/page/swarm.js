@@ -2,6 +2,7 @@
 
 import { lookUp } from "./api.js";
 import { byId, element, update } from "./dom.js";
+import { showFolded } from "./folded-list.js";
 import { bytes, counted, dotted, percent, rounded, sentence } from "./format.js";
 import { ring } from "./ring.js";
 
@@ -16,6 +17,8 @@ const hues = new Map();
 /** @type {Record<string, string>} What a helper without a share does. */
 const IDLE_HELPER = { waiting: "no share at present", fetching: "fetches its rows" };
 
+const list = byId("machines", HTMLElement);
+const others = byId("other-machines", HTMLDetailsElement);
 const panel = byId("swarm", HTMLElement);
 panel.tabIndex = 0; // It may hold no control, and must still scroll by keyboard.
 
@@ -46,7 +49,7 @@ const helped = (id, { groups = [] }) =>
 export function showNoPipeline(model) {
   panel.className = "resting";
   reading.hidden = true;
-  byId("machines", HTMLElement).replaceChildren();
+  showFolded(list, others, []);
   byId("summary", HTMLElement).textContent = model
     ? model.reason
       ? sentence(model.reason)
@@ -94,9 +97,13 @@ export function showSwarm(swarm) {
     if (role === "node" && !hues.has(id)) hues.set(id, String(hues.size % HUES));
   }
   update(byId("ring", SVGElement), ring(swarm, hue));
-  update(
-    byId("machines", HTMLElement),
-    machines.map((machine) => card(machine, swarm)),
+  showFolded(
+    list,
+    others,
+    machines.map((machine) => ({
+      item: card(machine, swarm),
+      alike: ["serving", "barred"].includes(machine.state) ? "" : machine.state,
+    })),
   );
   byId("summary", HTMLElement).textContent = dotted(
     swarm.layers && counted(swarm.layers, "layer"),

@@ -26,15 +26,15 @@ final class CableIT {
             String whole = Streams.answer(desk.awaitLine("laptop (layers "), 200);
             Namespaces network = testbed.network().namespaces();
             network.cable("desk", "169.254.7.1/16", "laptop", "169.254.7.2/16");
-            desk.awaitOutput("169.254.7.2, best of 2 paths", "status");
-            laptop.awaitOutput("169.254.7.1, best of 2 paths", "status");
+            desk.awaitOutput("169.254.7.2, best of 2 paths", "status", "--details");
+            laptop.awaitOutput("169.254.7.1, best of 2 paths", "status", "--details");
             try (var client = new Streams(desk, 200)) {
                 Streams.UnderWay answer = client.begin(1);
                 answer.awaitAll();
                 network.run("desk", "ip link set laptop down");
                 assertEquals(List.of(whole), answer.texts());
             }
-            laptop.awaitOutput("its own address can be reached", "status");
+            laptop.awaitOutput("its own address can be reached", "status", "--details");
         }
     }
 }

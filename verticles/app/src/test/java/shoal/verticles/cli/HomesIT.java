@@ -128,8 +128,8 @@ final class HomesIT {
                 .awaitLine("joined \"kitchen\"");
         up.awaitLine("attic (layers ");
         String expected = text(ask());
-        var status = on("hb", Checkout.command("status"));
-        assertTrue(status.awaitLine("attic – kitchen").contains(way), status.said());
+        var status = on("hb", Checkout.command("status", "--details"));
+        assertTrue(status.awaitLine("attic – kitchen  ").contains(way), status.said());
 
         for (String router : List.of("ra", "rb")) {
             var answer = ask();

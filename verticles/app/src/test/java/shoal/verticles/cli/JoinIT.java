@@ -103,7 +103,7 @@ final class JoinIT {
             atAttic.awaitSwarm(swarm -> names(swarm, "serving").equals(List.of("attic", "kitchen")));
             assertEquals(expected, atAttic.begin(2).texts());
             assertPresetApplies(attic);
-            String status = attic.attempt("status").out();
+            String status = attic.attempt("status", "--details").out();
             assertTrue(
                     status.matches(
                             "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby(, copy \\d+ %)? +this machine.*attic – kitchen +direct .*"),

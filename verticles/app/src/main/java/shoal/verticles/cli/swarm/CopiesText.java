@@ -1,8 +1,9 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
@@ -18,26 +19,25 @@ final class CopiesText {
     private CopiesText() {}
 
     /** A machine alone gets no table, since it has the only copy of everything. */
-    static String table(Reply.Status status) {
-        Stream<List<String>> rows = status.copies().stream()
-                .map(model -> List.of(
-                        model.model(),
-                        model.machines().stream()
-                                .map(copy -> copy.machine() + (copy.percent() < 100 ? " " + copy.percent() + " %" : ""))
-                                .collect(Collectors.joining(", ")),
-                        survival(model, status.roster())));
-        boolean hasTable =
-                !status.copies().isEmpty() && status.roster().members().size() > 1;
-        return Stream.concat(
-                        hasTable
-                                ? Stream.of(Columns.of(Stream.concat(
-                                                Stream.of(List.of("MODEL", "COPIES", "SURVIVES THE LOSS OF")), rows)
-                                        .toList()))
-                                : Stream.empty(),
-                        status.copies().stream()
-                                .filter(model -> !model.trouble().isEmpty())
-                                .map(model -> ErrorLine.printable(model.model() + ": " + model.trouble())))
-                .collect(Collectors.joining("\n"));
+    static String table(Reply.Status status, boolean sumsUp) {
+        var rows = new ArrayList<List<String>>(List.of(List.of("MODEL", "COPIES", "SURVIVES THE LOSS OF")));
+        for (Reply.Copies model : status.copies()) {
+            List<String> copies = model.machines().stream()
+                    .sorted(Comparator.comparing(copy -> sumsUp ? -copy.percent() : 0))
+                    .map(copy -> copy.machine() + (copy.percent() < 100 ? " " + copy.percent() + " %" : ""))
+                    .toList();
+            rows.add(List.of(
+                    model.model(),
+                    sumsUp ? MembersText.some(copies) : String.join(", ", copies),
+                    survival(model, status.roster())));
+        }
+        return status.copies().isEmpty() || status.roster().members().size() < 2 ? "" : Columns.of(rows);
+    }
+
+    static Stream<String> troubles(Reply.Status status) {
+        return status.copies().stream()
+                .filter(model -> !model.trouble().isEmpty())
+                .map(model -> model.model() + ": " + model.trouble());
     }
 
     private static String survival(Reply.Copies model, Reply.Roster roster) {
@@ -51,7 +51,7 @@ final class CopiesText {
                         : "any but " + String.join(", ", model.lostWith());
     }
 
-    /** To follow a standby's role: how far its least complete copy is, unless all are whole. */
+    /** To follow a mirror's role: how far its least complete copy is, unless all are whole. */
     static String progress(List<Reply.Copies> models, String machine) {
         int least = models.stream()
                 .mapToInt(model -> model.machines().stream()

@@ -44,11 +44,12 @@ public final class MembersCommand implements Callable<Integer> {
         environment.println(
                 json
                         ? OrderCodec.json(roster.members())
-                        : StatusText.members(
+                        : MembersText.table(
                                         roster,
                                         models,
-                                        status == null ? ModelCopies.remembered(found.book()) : status.copies())
-                                + StatusText.upgrades(environment, roster));
+                                        status == null ? ModelCopies.remembered(found.book()) : status.copies(),
+                                        MembersText.mirrors(found.book().roster()))
+                                + MembersText.upgrades(environment, roster));
         return CommandLine.ExitCode.OK;
     }
 }

@@ -9,6 +9,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
@@ -19,8 +20,7 @@ import shoal.verticles.order.Reply;
 /** Shows what the swarm does now. */
 @Command(
         name = "status",
-        description =
-                "Show this machine's swarm: which machine computes which layers, and how the machines are connected.",
+        description = "Show this machine's swarm: what is wrong, and which machine computes which layers.",
         mixinStandardHelpOptions = true)
 public final class StatusCommand implements Callable<Integer> {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
@@ -30,6 +30,9 @@ public final class StatusCommand implements Callable<Integer> {
 
     @Option(names = "--json", description = "Print one JSON object; with --watch, one a line.")
     private boolean json;
+
+    @Option(names = "--details", description = "List each machine, and the link between each pair.")
+    private boolean details;
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -43,11 +46,14 @@ public final class StatusCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        try (Orders orders = store.find().orders()) {
+        MachineStore found = store.find();
+        try (Orders orders = found.orders()) {
             String shown = "";
             while (true) {
                 Reply.Status status = orders.give(new Order.Status());
-                String text = json ? OrderCodec.json(status).toString() : StatusText.of(status);
+                String text = json
+                        ? OrderCodec.json(status).toString()
+                        : StatusText.of(status, MembersText.mirrors(found.book().roster()), details);
                 if (!text.equals(shown)) {
                     boolean redraws = watch && !json && TerminalSize.isTerminal(environment);
                     Terminal.control(

@@ -3,25 +3,22 @@ package shoal.verticles.cli.swarm;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.TerminalSize;
-import shoal.verticles.environment.Environment;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -34,7 +31,7 @@ final class StatusText {
     static String duty(Roster roster, NodeId machine, Right right) {
         return switch (right) {
             case COORDINATE ->
-                roster.standby().filter(first -> first.id().equals(machine)).isPresent()
+                ControlPlane.isMirror(roster, machine)
                         ? "computes, and copies the models to stand by"
                         : "computes and can take over as coordinator";
             case COMPUTE -> "computes when it is given layers";
@@ -43,7 +40,9 @@ final class StatusText {
         };
     }
 
-    static String of(Reply.Status status) {
+    /** @param mirrors as {@link MembersText#mirrors} */
+    static String of(Reply.Status status, Set<String> mirrors, boolean details) {
+        boolean sumsUp = !details && status.roster().members().size() > ControlPlane.SMALL_SWARM;
         var parts = new ArrayList<String>();
         parts.add(ErrorLine.printable("\"" + status.roster().swarm() + "\""
                         + (status.roster().isPrivate() ? ", private" : "")
@@ -51,15 +50,46 @@ final class StatusText {
                                 ? "      page and API  " + status.pages().page()
                                 : ""))
                 + forPeople(status.pages()));
-        status.models().forEach(model -> parts.add(model(model)));
+        parts.add(troubles(status));
+        status.models().stream()
+                .sorted(Comparator.comparing(model -> model.path("ready").asBoolean(false)))
+                .forEach(model -> parts.add(model(model, sumsUp)));
         if (status.models().isEmpty() && status.pages().page() != null) {
             parts.add(status.idle() ? "No model is loaded. shoal run MODEL loads one." : "No coordinator answers yet.");
         }
-        parts.add(members(status.roster(), status.models(), status.copies()));
-        parts.add(CopiesText.table(status));
-        parts.add(links(status));
+        parts.add(
+                sumsUp
+                        ? MembersText.summary(status, mirrors)
+                        : MembersText.table(status.roster(), status.models(), status.copies(), mirrors));
+        parts.add(CopiesText.table(status, sumsUp));
+        parts.add(
+                details
+                        ? LinksText.table(status)
+                        : sumsUp ? "shoal status --details lists each machine and each link." : "");
         parts.removeIf(String::isEmpty);
         return String.join("\n\n", parts);
+    }
+
+    /** One line for each thing that is wrong, the worst first. A model that is not ready follows with its own reason. */
+    private static String troubles(Reply.Status status) {
+        List<String> offline = status.roster().members().stream()
+                .filter(member -> Boolean.FALSE.equals(member.online()))
+                .map(Reply.Member::name)
+                .toList();
+        List<String> detours = LinksText.detours(status);
+        return Stream.concat(
+                        CopiesText.troubles(status),
+                        Stream.of(
+                                offline.isEmpty()
+                                        ? ""
+                                        : MembersText.some(offline) + (offline.size() == 1 ? " is" : " are")
+                                                + " offline.",
+                                detours.isEmpty()
+                                        ? ""
+                                        : "No direct link for " + MembersText.some(detours) + "; --details says why."))
+                .filter(line -> !line.isEmpty())
+                .map(line -> ErrorLine.printable("! " + line))
+                .collect(Collectors.joining("\n"));
     }
 
     /** The lines that follow the page's address, each after a line break. */
@@ -77,7 +107,7 @@ final class StatusText {
                 .collect(Collectors.joining());
     }
 
-    private static String model(JsonNode model) {
+    private static String model(JsonNode model, boolean sumsUp) {
         int requests = model.path("generations").asInt();
         String head = ErrorLine.printable(model.path(model.has("name") ? "name" : "model")
                         .asString("") + ": "
@@ -111,10 +141,25 @@ final class StatusText {
                             (speed(node) + device(node)).strip());
                 })
                 .toList();
-        return (rows.isEmpty() ? head : head + "\n" + Columns.of(rows))
-                + groups(model)
+        return (rows.isEmpty() ? head : head + "\n" + (sumsUp ? summary(rows) : Columns.of(rows)))
+                + groups(model, sumsUp)
                 + excluded(model)
                 + liars(model);
+    }
+
+    /** The serving nodes keep their rows, and the others get one line for each state. */
+    private static String summary(List<List<String>> rows) {
+        var byState = new TreeMap<String, List<List<String>>>(Comparator.reverseOrder());
+        rows.forEach(row ->
+                byState.computeIfAbsent(row.get(1), _ -> new ArrayList<>()).add(row));
+        var lines = new StringJoiner("\n");
+        if (byState.remove("serving") instanceof List<List<String>> serving) {
+            lines.add(Columns.of(serving));
+        }
+        byState.forEach((state, alike) -> lines.add(ErrorLine.printable("  " + alike.size() + " " + state + ": "
+                + MembersText.some(
+                        alike.stream().map(row -> row.getFirst().strip()).toList()))));
+        return lines.toString();
     }
 
     /** To follow a model's reason. */
@@ -148,7 +193,7 @@ final class StatusText {
         return kernels.contains(":") ? " on " + kernels : "";
     }
 
-    private static String groups(JsonNode model) {
+    private static String groups(JsonNode model, boolean sumsUp) {
         var text = new StringBuilder();
         for (JsonNode group : model.path("groups")) {
             var head = new StringJoiner(", ");
@@ -169,6 +214,8 @@ final class StatusText {
             }
             List<List<String>> rows = group.path("members")
                     .valueStream()
+                    .filter(member ->
+                            !sumsUp || !member.path("trouble").asString("").isEmpty())
                     .map(member -> List.of(
                             "    " + nameIn(model, member.path("node")),
                             member.path("state").asString(),
@@ -178,7 +225,7 @@ final class StatusText {
                                     100 * member.path("share").asDouble()),
                             member.path("trouble").asString()))
                     .toList();
-            text.append("\n").append(head).append("\n").append(Columns.of(rows));
+            text.append("\n").append(head).append(rows.isEmpty() ? "" : "\n" + Columns.of(rows));
         }
         return text.toString();
     }
@@ -216,75 +263,6 @@ final class StatusText {
                             + liar.path("evidence").asString("")));
         }
         return text.toString();
-    }
-
-    static String members(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies) {
-        var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE", "VERSION")));
-        List<String> coordinating = models.stream()
-                .map(model -> model.at("/coordinator/name").asString(""))
-                .toList();
-        for (Reply.Member member : roster.members()) {
-            String role = member.role();
-            String presence = member.online() == null ? "unknown" : member.online() ? "online" : "offline";
-            rows.add(List.of(
-                    member.name(),
-                    member.id().substring(0, 8),
-                    (role.equals("standby") && coordinating.contains(member.name()) ? "coordinator" : role)
-                            + (member.administrator() && !role.equals("owner") ? ", admin" : "")
-                            + (role.equals("standby") ? CopiesText.progress(copies, member.name()) : ""),
-                    member.name().equals(roster.machine()) ? "this machine" : presence,
-                    member.version().isEmpty() ? "unknown" : member.version()));
-        }
-        return Columns.of(rows);
-    }
-
-    /** To follow the members; empty if all can follow administrators. */
-    static String upgrades(Environment environment, Reply.Roster roster) {
-        String names = roster.members().stream()
-                .filter(Reply.Member::mustUpgrade)
-                .map(Reply.Member::name)
-                .collect(Collectors.joining(", "));
-        return names.isEmpty()
-                ? ""
-                : "\n\n"
-                        + TerminalSize.now(environment)
-                                .wrap(ErrorLine.printable(
-                                        "Administrators (shoal admin) need Shoal 0.4 or later on every machine. Upgrade and start: "
-                                                + names));
-    }
-
-    /** One row for each pair of machines: this machine's own links, and those that the nodes report. */
-    private static String links(Reply.Status status) {
-        var rows = new TreeMap<String, List<String>>();
-        for (Reply.Member member : status.roster().members()) {
-            if (member.way() instanceof String way) {
-                link(rows, status.roster().machine(), member.name(), way, Objects.toString(member.why(), ""));
-            }
-        }
-        for (JsonNode model : status.models()) {
-            var names = new HashMap<String, String>();
-            model.path("nodes").forEach(node -> names.put(node.path("id").asString(), name(node)));
-            for (JsonNode node : model.path("nodes")) {
-                node.path("ways")
-                        .forEach(way -> link(
-                                rows,
-                                name(node),
-                                names.get(way.path("to").asString()),
-                                way.path("way").asString(),
-                                way.path("why").asString()));
-            }
-        }
-        return rows.isEmpty()
-                ? ""
-                : Columns.of(Stream.concat(Stream.of(List.of("LINK", "WAY", "WHY")), rows.values().stream())
-                        .toList());
-    }
-
-    private static void link(Map<String, List<String>> rows, String from, @Nullable String to, String way, String why) {
-        if (to != null && !from.equals(to)) {
-            String pair = from.compareTo(to) < 0 ? from + " – " + to : to + " – " + from;
-            rows.putIfAbsent(pair, List.of(pair, way, why));
-        }
     }
 
     /** A node that joined with a profile has no name. */

@@ -1,0 +1,94 @@
+package shoal.verticles.cli.swarm;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.Member;
+import shoal.codec.member.Roster;
+import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.order.Reply;
+import tools.jackson.databind.JsonNode;
+
+/** Lists a swarm's members in a terminal. */
+final class MembersText {
+    private static final int MOST_NAMED = 3;
+
+    private MembersText() {}
+
+    /** The first few names, and a count of the others. */
+    static String some(List<String> names) {
+        return names.size() <= MOST_NAMED + 1
+                ? String.join(", ", names)
+                : String.join(", ", names.subList(0, MOST_NAMED)) + " and " + (names.size() - MOST_NAMED) + " more";
+    }
+
+    /** The names of the members that copy all models. */
+    static Set<String> mirrors(Roster roster) {
+        return roster.members().stream()
+                .filter(member -> ControlPlane.isMirror(roster, member.id()))
+                .map(Member::name)
+                .collect(Collectors.toSet());
+    }
+
+    static String table(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies, Set<String> mirrors) {
+        return Columns.of(rows(roster, models, copies, mirrors));
+    }
+
+    /** One row for all members that differ only in name and id. */
+    static String summary(Reply.Status status, Set<String> mirrors) {
+        var alike = new LinkedHashMap<List<String>, List<String>>();
+        for (List<String> row : rows(status.roster(), status.models(), status.copies(), mirrors)) {
+            alike.computeIfAbsent(row.subList(2, row.size()), _ -> new ArrayList<>())
+                    .add(row.getFirst());
+        }
+        return Columns.of(alike.entrySet().stream()
+                .map(each -> Stream.concat(Stream.of(some(each.getValue())), each.getKey().stream())
+                        .toList())
+                .toList());
+    }
+
+    private static List<List<String>> rows(
+            Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies, Set<String> mirrors) {
+        var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE", "VERSION")));
+        List<String> coordinating = models.stream()
+                .map(model -> model.at("/coordinator/name").asString(""))
+                .toList();
+        for (Reply.Member member : roster.members()) {
+            String role = member.role();
+            String presence = member.online() == null ? "unknown" : member.online() ? "online" : "offline";
+            rows.add(List.of(
+                    member.name(),
+                    member.id().substring(0, 8),
+                    (role.equals("standby") && coordinating.contains(member.name()) ? "coordinator" : role)
+                            + (member.administrator() && !role.equals("owner") ? ", admin" : "")
+                            + (role.equals("standby") && mirrors.contains(member.name())
+                                    ? CopiesText.progress(copies, member.name())
+                                    : ""),
+                    member.name().equals(roster.machine()) ? "this machine" : presence,
+                    member.version().isEmpty() ? "unknown" : member.version()));
+        }
+        return rows;
+    }
+
+    /** To follow the members; empty if all can follow administrators. */
+    static String upgrades(Environment environment, Reply.Roster roster) {
+        String names = roster.members().stream()
+                .filter(Reply.Member::mustUpgrade)
+                .map(Reply.Member::name)
+                .collect(Collectors.joining(", "));
+        return names.isEmpty()
+                ? ""
+                : "\n\n"
+                        + TerminalSize.now(environment)
+                                .wrap(ErrorLine.printable(
+                                        "Administrators (shoal admin) need Shoal 0.4 or later on every machine. Upgrade and start: "
+                                                + names));
+    }
+}
