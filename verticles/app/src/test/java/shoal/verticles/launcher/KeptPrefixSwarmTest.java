@@ -45,6 +45,7 @@ import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.disk.CacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageHost;
@@ -221,9 +222,12 @@ class KeptPrefixSwarmTest {
         }
     }
 
+    /** A loan that is on its way has its files in the same folder. */
     private Path kept(String node) throws IOException {
         try (Stream<Path> files = Files.list(directory.resolve(node).resolve("kept"))) {
-            return files.findFirst().orElseThrow();
+            return files.filter(file -> file.toString().endsWith(CacheFolder.KEPT))
+                    .findFirst()
+                    .orElseThrow();
         }
     }
 
