@@ -300,7 +300,7 @@ class HouseTest {
         }
         may("codec.serving", "codec.metainfo");
         may("codec.serving.world", "codec.expert", "codec.metainfo", "codec.serving", "codec.sim");
-        may("bench.scale", "codec.serving.world");
+        may("bench.scale", "codec.gguf", "codec.pipeline", "codec.serving.world");
         for (String user :
                 List.of("coordinator", "guard", "inferencestage", "api.routing", "api.generation", "client")) {
             may("verticles." + user, "codec.serving");

@@ -102,8 +102,8 @@ public final class QuicEndpoint implements Peers {
     private static final int MAX_GUEST_FRAME_BYTES = 8 * 1024;
     private static final int MAX_ADDRESS_BOOK = 4096;
 
-    /** One lookup in the DHT leaves twenty connections without a stream, and each that is kept costs pings. */
-    private static final int MAX_KEPT_UNUSED = 4;
+    /** A status leaves a connection to each member, and each that is kept costs pings. This many cover the controllers and administrators. */
+    private static final int MAX_KEPT_UNUSED = 8;
 
     private final VertxInternal vertx;
     private final Identity identity;
