@@ -10,6 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
@@ -158,12 +160,19 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         Map<NodeId, SwarmPicture.Seen> machines = neighbours.seen();
         machines.put(self, new SwarmPicture.Seen(SwarmPicture.Presence.ON, disk, true));
         List<String> order = List.copyOf(models.keySet());
-        Stream<CoordinatorCard> reported =
-                reports(nowNanos).cards().sorted(Comparator.comparingInt(card -> order.indexOf(card.file())));
-        Stream<CoordinatorCard> madeUp = polled.values().stream()
-                .flatMap(List::stream)
-                .filter(card -> !(machines.get(card.coordinator()) instanceof SwarmPicture.Seen seen)
-                        || seen.presence() != SwarmPicture.Presence.OFF);
+        Predicate<CoordinatorCard> isOn = card -> !(machines.get(card.coordinator()) instanceof SwarmPicture.Seen seen)
+                || seen.presence() != SwarmPicture.Presence.OFF;
+        List<CoordinatorCard> all = reports(nowNanos).cards().toList();
+        Set<String> led = all.stream()
+                .filter(isOn.and(CoordinatorCard::leads))
+                .map(CoordinatorCard::file)
+                .collect(Collectors.toSet());
+        // A machine that is late keeps its report for a while, but must not hide its successor.
+        Stream<CoordinatorCard> reported = all.stream()
+                .filter(isOn.or(card -> !led.contains(card.file())))
+                .sorted(Comparator.comparingInt(card -> order.indexOf(card.file())));
+        Stream<CoordinatorCard> madeUp =
+                polled.values().stream().flatMap(List::stream).filter(isOn);
         List<CoordinatorCard> cards = Stream.concat(reported, madeUp)
                 .sorted(Comparator.comparing(card -> !card.coordinator().equals(self)))
                 .toList();
@@ -270,10 +279,8 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 if (!neighbours.watchesAll()
                         && report.hasRequests()
                         && report.runners().isEmpty()) {
-                    look(
-                            false,
-                            nowNanos); // That member may have lost the controllers, and wait for this one to succeed
-                    // them.
+                    // That member may have lost the controllers, and wait for this one to succeed them.
+                    look(false, nowNanos);
                 }
             }
             case ResidencyInput.Answered(NodeId machine) -> neighbours.answered(machine, nowNanos);

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.serving.world.Scenario.Kind;
 import shoal.codec.sim.SeedSource;
 
@@ -158,6 +159,14 @@ final class OfficeSimTest {
         assertTrue(!answer.isOver());
         office.runFor(lost == 15 ? 8 : 40);
         assertTrue(answer.isOver(), office::toString);
+        SimResidency last = office.cluster.models.machines.get(office.cluster.hosts.getLast());
+        var shown = new ArrayList<CoordinatorCard>();
+        last.confirm(() -> shown.addAll(last.picture().speakers()));
+        office.runFor(4);
+        assertEquals(
+                List.of(office.cluster.leader().id),
+                shown.stream().map(CoordinatorCard::coordinator).toList(),
+                "whom status asks");
         office.assertSettles();
     }
 
