@@ -11,6 +11,9 @@ import shoal.codec.base.Endpoint;
  * @param why a short sentence for the user
  */
 public record NetworkPath(@Nullable Endpoint relay, boolean tcp, String why) {
+    /** Why a link is relayed in its first seconds, which is no trouble. */
+    public static final String SEARCHING = "a direct path is being looked for";
+
     public boolean isDirect() {
         return relay == null;
     }

@@ -427,7 +427,7 @@ final class Link implements Underlay.Carrier {
 
     private String whyRelayed() {
         return switch (reason) {
-            case DIRECT, SEARCHING -> "a direct path is being looked for";
+            case DIRECT, SEARCHING -> NetworkPath.SEARCHING;
             case NO_DIRECT_PATH -> "the routers allow no direct path";
             case DIRECT_PATH_STOPPED -> "the direct path has stopped working";
             case DIRECT_PATH_SLOWER -> "the direct path is slower";

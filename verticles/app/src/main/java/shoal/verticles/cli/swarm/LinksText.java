@@ -28,7 +28,7 @@ final class LinksText {
     static List<String> detours(Reply.Status status) {
         String direct = new NetworkPath(null, false, "").toString();
         return rows(status).stream()
-                .filter(row -> !row.get(1).equals(direct))
+                .filter(row -> !row.get(1).equals(direct) && !row.get(2).equals(NetworkPath.SEARCHING))
                 .map(List::getFirst)
                 .toList();
     }

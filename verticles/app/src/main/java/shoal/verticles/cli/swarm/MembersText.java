@@ -69,7 +69,7 @@ final class MembersText {
                     (role.equals("standby") && coordinating.contains(member.name()) ? "coordinator" : role)
                             + (member.administrator() && !role.equals("owner") ? ", admin" : "")
                             + (role.equals("standby") && mirrors.contains(member.name())
-                                    ? CopiesText.progress(copies, member.name())
+                                    ? CopiesText.progress(copies, member)
                                     : ""),
                     member.name().equals(roster.machine()) ? "this machine" : presence,
                     member.version().isEmpty() ? "unknown" : member.version()));

@@ -149,7 +149,8 @@ final class StatusText {
 
     /** The serving nodes keep their rows, and the others get one line for each state. */
     private static String summary(List<List<String>> rows) {
-        var byState = new TreeMap<String, List<List<String>>>(Comparator.reverseOrder());
+        var byState = new TreeMap<String, List<List<String>>>(
+                Comparator.comparing("idle"::equals).thenComparing(Object::toString));
         rows.forEach(row ->
                 byState.computeIfAbsent(row.get(1), _ -> new ArrayList<>()).add(row));
         var lines = new StringJoiner("\n");
