@@ -46,6 +46,7 @@ final class OfficeStoryTest {
 
             List.of(0, 1, 4).forEach(number -> room.get(number).crash());
             assertEquals(expected, Streams.answer(last, 20));
+            assertFalse(last.command("status").matches("(?s).*, copy \\d+ % +offline.*"));
             // The last member finds the file through the new controllers' DHT.
             last.awaitLine("layers 0–7 are ready here");
         }

@@ -51,16 +51,16 @@ final class CopiesText {
                         : "any but " + String.join(", ", model.lostWith());
     }
 
-    /** To follow a mirror's role: how far its least complete copy is, unless all are whole. One that is off may never have told. */
-    static String progress(List<Reply.Copies> models, Reply.Member mirror) {
+    /** To follow a mirror's role: how far its least complete copy is, unless all are whole. */
+    static String progress(List<Reply.Copies> models, String machine) {
         int least = models.stream()
                 .mapToInt(model -> model.machines().stream()
-                        .filter(copy -> copy.machine().equals(mirror.name()))
+                        .filter(copy -> copy.machine().equals(machine))
                         .mapToInt(Reply.Copy::percent)
                         .sum())
                 .min()
                 .orElse(100);
-        return least == 100 || least == 0 && Boolean.FALSE.equals(mirror.online()) ? "" : ", copy " + least + " %";
+        return least == 100 ? "" : ", copy " + least + " %";
     }
 
     /**

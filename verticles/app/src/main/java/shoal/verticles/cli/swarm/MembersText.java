@@ -63,13 +63,16 @@ final class MembersText {
         for (Reply.Member member : roster.members()) {
             String role = member.role();
             String presence = member.online() == null ? "unknown" : member.online() ? "online" : "offline";
+            // In a large swarm, a machine that is off may never have told this one what it holds.
+            boolean isCopyKnown =
+                    roster.members().size() <= ControlPlane.SMALL_SWARM || !Boolean.FALSE.equals(member.online());
             rows.add(List.of(
                     member.name(),
                     member.id().substring(0, 8),
                     (role.equals("standby") && coordinating.contains(member.name()) ? "coordinator" : role)
                             + (member.administrator() && !role.equals("owner") ? ", admin" : "")
-                            + (role.equals("standby") && mirrors.contains(member.name())
-                                    ? CopiesText.progress(copies, member)
+                            + (role.equals("standby") && mirrors.contains(member.name()) && isCopyKnown
+                                    ? CopiesText.progress(copies, member.name())
                                     : ""),
                     member.name().equals(roster.machine()) ? "this machine" : presence,
                     member.version().isEmpty() ? "unknown" : member.version()));
