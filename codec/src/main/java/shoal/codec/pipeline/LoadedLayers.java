@@ -151,7 +151,7 @@ final class LoadedLayers {
             pauseSpares();
         }
         if (factor.pauses()) {
-            return List.of();
+            return holdings().nextSpares(free, ReplicationFactor.AT_ONCE);
         }
         if (!roster.isLarge()) {
             return holdings().nextSpares(free, Integer.MAX_VALUE);

@@ -9,6 +9,9 @@ final class ReplicationFactor {
     /** The stage, its spare, and one that is the spare at once after a failover. */
     static final int LEAST = 3;
 
+    /** A stage's first spare waits for no pause, since machines may keep coming and going. */
+    static final int AT_ONCE = 2;
+
     /** Spares read a long prompt together with the stage. Layers divide too unevenly among more of them. */
     private static final int FOR_LONG_PROMPTS = 12;
 
@@ -18,7 +21,7 @@ final class ReplicationFactor {
     /** This outlasts an idle replica, and a class's break. */
     private static final Duration SHRINKS_AFTER = Duration.ofMinutes(30);
 
-    /** A room is switched on and off as a whole, so the next spare is chosen a little after a machine has come or gone. */
+    /** A room is switched on and off as a whole, so further spares are chosen a little after a machine has come or gone. */
     private static final Duration PAUSE = Duration.ofSeconds(3);
 
     private int copies = LEAST;
