@@ -1,5 +1,6 @@
 package shoal.verticles.inferencestage;
 
+import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -114,7 +115,12 @@ final class KvBackupReceiver {
         if (source instanceof BackupSource ended) {
             source = null;
             compute.execute(() -> store.disconnected(tell));
-            stream.context().owner().setTimer(EXPIRY_MILLIS, _ -> compute.execute(() -> store.expire(ended)));
+            expireLater(stream.context().owner(), compute, store, ended);
         }
+    }
+
+    /** It is static, so that the timer does not keep the closed stream and its connection. */
+    private static void expireLater(Vertx vertx, ComputeThread compute, KvBackupStore store, BackupSource ended) {
+        vertx.setTimer(EXPIRY_MILLIS, _ -> compute.execute(() -> store.expire(ended)));
     }
 }
