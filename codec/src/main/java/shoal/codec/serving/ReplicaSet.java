@@ -43,8 +43,6 @@ final class ReplicaSet {
     private static final long MEASURED_NANOS = Duration.ofMinutes(1).toNanos();
     /** A replica's nodes stay closely watched between a client's requests. */
     private static final long WATCHED_NANOS = Duration.ofSeconds(5).toNanos();
-    /** One pipeline through all machines reaches about this share of their speed, since layers are whole. */
-    private static final double FULL_UTILISATION = 0.85;
 
     final ModelReplica primary;
 
@@ -353,7 +351,12 @@ final class ReplicaSet {
             hold.drains |= !hold.pipeline.nodes().stream().allMatch(routes::has);
             replica.stages.replicateTo(sparesOf(replica));
         });
-        useAllMachines = routes.utilisation(possible) >= FULL_UTILISATION;
+        useAllMachines = routes.utilisation(possible) >= utilisationOfOnePipeline(taken.size());
+    }
+
+    /** The share of their speed that so many machines reach in one pipeline. Layers are whole, and twelve stages wait half of the time. */
+    private static double utilisationOfOnePipeline(int machines) {
+        return Math.min(0.85, 1.1 - 0.05 * machines);
     }
 
     private void open(Pipeline pipeline) {

@@ -1,5 +1,6 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.base.NodeId;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.codec.serving.world.SimClients.CABLE;
@@ -144,7 +145,7 @@ class ReplicaSimTest {
 
     /** The work a second with three conversations for each machine. Short questions are asked and timed meanwhile. */
     private static double sustainedRate(List<Sizes.Hardware> machines, long seed) {
-        var clients = new SimClients(machines, Sizes.MODEL_CONTEXT);
+        var clients = new SimClients(machines, Sizes.MODEL_CONTEXT, NodeId::toHex);
         clients.sustain(seed, 3 * machines.size());
         clients.runFor(400);
         double before = clients.work;
@@ -193,9 +194,20 @@ class ReplicaSimTest {
         assertShareOfSummedRates(count, NEEDS_THREE, 0.65);
     }
 
-    /** The summed times of one to six conversations that overlap. */
+    /** One pipeline through all twelve would be slower than these four, unequal as their stages are. */
+    @Test
+    @Tag("deep")
+    @Tag("replica-mixes")
+    void aCrowdKeepsItsReplicasOnManyMachinesOfOneKind() {
+        var clients = new SimClients(unequal(12, NEEDS_THREE), Sizes.MODEL_CONTEXT);
+        clients.sustain(0, 36);
+        clients.runFor(300);
+        assertEquals(4, clients.leader().engine().pipelines());
+    }
+
+    /** The summed times of one to six conversations that overlap. Among machines of one kind, chance would choose the first spares. */
     private static double mixSeconds(List<Sizes.Hardware> machines, long seed) {
-        var clients = new SimClients(machines, Sizes.MODEL_CONTEXT);
+        var clients = new SimClients(machines, Sizes.MODEL_CONTEXT, NodeId::toHex);
         var random = new SplittableRandom(seed);
         var times = new ArrayList<Double>();
         int count = random.nextInt(1, 7);

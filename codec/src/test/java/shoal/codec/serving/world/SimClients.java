@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.base.NodeId;
+import java.util.function.Function;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.time.Duration;
@@ -45,6 +47,11 @@ final class SimClients {
 
     /** @param context that placements are made for */
     SimClients(List<Sizes.Hardware> machines, int context) {
+        this(machines, context, _ -> "");
+    }
+
+    /** @param kinds the processor of each machine */
+    SimClients(List<Sizes.Hardware> machines, int context, Function<NodeId, String> kinds) {
         cluster = new Cluster(
                 1,
                 _ -> new Scenario(
@@ -66,6 +73,7 @@ final class SimClients {
         cluster.sequences = 64;
         cluster.endTokens = Set.of();
         cluster.hosts.forEach(host -> host.start(host.number == 0));
+        leader().upkeep().expect(0, kinds);
         cluster.simulation.runFor(Duration.ofSeconds(30));
     }
 
