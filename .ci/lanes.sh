@@ -39,7 +39,7 @@ lane() {
   set -m # The lane gets a process group, so that stop_lanes reaches the JVMs that it starts.
   (
     set -o pipefail
-    began=$SECONDS verdict=passed group=$BASHPID
+    began=$SECONDS verdict=passed group=$(exec sh -c 'echo $PPID') # bash 3 has no BASHPID.
     # Lanes may download one library at the same time, so they must not share a partial file.
     nice -n "$niceness" mvn -B -ntp -Dstyle.color=never -Daether.connector.resumeDownloads=false \
       -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false "$@" 2>&1 |

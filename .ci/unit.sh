@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# unit.sh [MAVEN_OPTION…]: runs the product's quick unit tests on any system. ./shoal test needs process groups, which Windows lacks.
+# unit.sh [MAVEN_OPTION…]: runs the product's quick unit tests in one Maven, on any system.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p target

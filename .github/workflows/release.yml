@@ -21,11 +21,11 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      - run: .ci/cross.sh x86_64-windows-gnu
+      - run: SHOAL_INSTALL=yes ./shoal kernels windows
       - uses: actions/upload-artifact@v4
         with:
           name: dlls
-          path: target/kernels/windows-x86_64
+          path: shoal-kernels/windows-x86_64
 
   unit:
     needs: dlls
@@ -36,7 +36,6 @@ jobs:
         runner: [ubuntu-24.04, macos-15, windows-2025]
     runs-on: ${{ matrix.runner }}
     steps:
-      - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with:
@@ -62,7 +61,6 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
     runs-on: ${{ matrix.runner }}
     steps:
-      - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with:

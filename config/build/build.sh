@@ -3,6 +3,8 @@
 
 # shellcheck source=config/build/tools.sh
 . "${home:?}/config/build/tools.sh"
+# shellcheck source=config/build/kernels.sh
+. "$home/config/build/kernels.sh"
 build_log=$home/target/build.log
 
 need_maven() { # [TOOL…]: further ones
@@ -37,14 +39,12 @@ run_maven() { # ARGUMENT…
   return 1
 }
 
-compile_kernels() { sh "$home/native-bridge/src/main/c/build.sh" "$home"/native-bridge/target/{classes/native,c} >&2; }
-
 # compile_and_pack PHASE MAVEN_OPTION…: PHASE is compile or test-compile. The C compiler works beside javac, which uses one core.
 compile_and_pack() (
   mkdir -p "$home/target" || exit
   : >"$build_log"
   set -m # The compilers get a process group, so that they end with a build that fails or is interrupted.
-  if has_tool cc && [[ $OSTYPE != msys* && $OSTYPE != cygwin* ]]; then
+  if has_tool cc; then
     tell_step "compiling the native kernels, beside the next steps"
     compile_kernels
   fi </dev/null &
@@ -70,6 +70,7 @@ build() { # [PHASE MAVEN_OPTION…]: call need_maven first
     tell_step "writing the AOT caches, which shorten each start"
     write_caches "$JAVA_HOME/bin/java" "$home"
   fi
+  renew_other_kernels
   tell_step "built"
 }
 

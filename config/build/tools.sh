@@ -1,16 +1,29 @@
 # Installs the tools that a build lacks. ./shoal sources this file for need_tools, and lends it home, own_tools, say, fail and find_jdk.
-# The tools are jdk, maven, cc, npm and xz. This file must run in macOS's bash 3.
+# The tools are jdk, maven, cc, npm, xz, zig and pip. This file must run in macOS's bash 3.
 # shellcheck shell=bash
 
 declined=${home:?}/.shoal/declined # The optional tools that the user has said no to, one a line.
+zig_version=0.17.0
+
+is_windows() { [[ $OSTYPE = msys* || $OSTYPE = cygwin* ]]; }
+
+find_installed() { # puts the folders into the PATH that the managers install to. winget tells them only to a new terminal.
+  local folder
+  for folder in "${own_tools:?}"/{bin,"zig-$zig_version/ziglang"} "${PROGRAMFILES:-}/nodejs" "${LOCALAPPDATA:-}"/Microsoft/WinGet/Packages/zig.zig_*/zig-*; do
+    [ -d "$folder" ] || continue
+    ! is_windows || folder=$(cygpath -u "$folder")
+    [[ :$PATH: = *":$folder:"* ]] || PATH=$folder:$PATH
+  done
+}
 
 has_tool() {
   case $1 in
     jdk) find_jdk javac ;;
     maven) command -v mvn >/dev/null && ! compgen -G "$(dirname "$(readlink -f "$(command -v mvn)")")/../lib/maven-core-3.[0-7].*" >/dev/null &&
       { [ "$(command -v mvn)" != /usr/bin/mvn ] || ! compgen -G '/usr/share/maven-repo/org/apache/maven/maven-core/3.[0-7].*' >/dev/null; } ;;
-    # A compiler may lack the C library's headers, and macOS has a cc that only offers to install one. Windows compiles no kernels.
-    cc) [[ $OSTYPE = msys* || $OSTYPE = cygwin* ]] || "${CC:-cc}" -E -x c - <<<'#include <string.h>' >/dev/null 2>&1 ;;
+    # A compiler may lack the C library's headers, and macOS has a cc that only offers to install one. On Windows only zig's will do.
+    cc) if is_windows; then has_tool zig; else "${CC:-cc}" -E -x c - <<<'#include <string.h>' >/dev/null 2>&1; fi ;;
+    pip) python3 -m pip --version >/dev/null 2>&1 ;;
     *) command -v "$1" >/dev/null ;;
   esac
 }
@@ -41,6 +54,8 @@ way_to() { # TOOL: where no package manager has it
     jdk:*) echo "Get JDK 25 from https://adoptium.net, or set JAVA_HOME to one." ;;
     maven:*) echo "Get Maven from https://maven.apache.org, and put its mvn into the PATH." ;;
     cc:darwin*) echo "Get a C compiler with: xcode-select --install" ;;
+    zig:* | cc:msys* | cc:cygwin*) echo "Get zig from https://ziglang.org/download, and put it into the PATH." ;;
+    pip:*) echo "Get pip for Python 3, or else zig from https://ziglang.org/download." ;;
     cc:*) echo "Get GCC or Clang for your system, and put it into the PATH as cc." ;;
     npm:*) echo "Get npm with Node.js, from https://nodejs.org." ;;
     xz:*) echo "Get xz from https://tukaani.org/xz." ;;
@@ -68,6 +83,12 @@ packages_of() { # MANAGER TOOL: fails if that manager lacks the tool
     apt-get:maven) { apt_has maven 3.8 || ! apt_has_lists; } && echo maven ;;
     apt-get:cc) echo gcc libc6-dev ;;
     apt-get:xz) echo xz-utils ;;
+    apt-get:pip) echo python3-pip ;;
+    pip:zig) echo "ziglang==$zig_version" ;;
+    winget:jdk) echo EclipseAdoptium.Temurin.25.JDK ;;
+    winget:cc | winget:zig) echo zig.zig ;;
+    winget:npm) echo OpenJS.NodeJS.LTS ;;
+    apt-get:zig | pip:* | winget:*) return 1 ;;
     dnf:jdk) dnf -q list java-25-openjdk-devel >/dev/null 2>&1 </dev/null && echo java-25-openjdk-devel ;;
     pacman:jdk) echo jdk25-openjdk ;;
     dnf:cc | pacman:cc) echo gcc ;;
@@ -83,9 +104,11 @@ packages_of() { # MANAGER TOOL: fails if that manager lacks the tool
 
 install_command() { # MANAGER: the words before the packages. It fails if this user cannot use that manager.
   local sudo=''
-  command -v "$1" >/dev/null || return
+  if [ "$1" = pip ]; then [[ $offered = *pip* ]] || has_tool pip; else command -v "$1" >/dev/null; fi || return
   case $1 in
     brew) echo "brew install" ;;
+    winget) echo "winget install --exact --source winget" ;;
+    pip) printf 'python3 -m pip install -q --only-binary :all: --target %q\n' "$own_tools/zig-$zig_version" ;;
     micromamba) printf 'micromamba %s -y -q -p %q -c conda-forge\n' "$([ -d "${own_tools:?}/conda-meta" ] && echo install || echo create)" "$own_tools" ;;
     *)
       [ "${SHOAL_INSTALL:-}" != user ] || return
@@ -102,7 +125,8 @@ install_command() { # MANAGER: the words before the packages. It fails if this u
 plan_install() { # TOOL…: sets commands, and sorts the tools into offered and unoffered. Each comes from the first manager that has it.
   local manager tool start packages found rest
   commands='' offered='' unoffered=$*
-  for manager in apt-get dnf pacman brew micromamba; do
+  for manager in apt-get dnf pacman brew winget pip micromamba; do
+    [ -n "$unoffered" ] && [[ $manager != pip || $unoffered = *zig* ]] || continue
     start=$(install_command $manager) || continue
     packages='' rest=''
     for tool in $unoffered; do
@@ -176,6 +200,7 @@ offer_tools() { # TOOL…
         show_commands
       fi
     fi
+    find_installed
     hash -r
   fi
   for tool in $unoffered; do
@@ -190,7 +215,7 @@ need_tools() { # TOOL…: ends the script unless the required ones are there aft
     '' | yes | user | required | no) ;;
     *) fail "SHOAL_INSTALL is '$SHOAL_INSTALL'; it takes yes, user, required or no." ;;
   esac
-  [[ :$PATH: = *":$own_tools/bin:"* ]] || PATH=$own_tools/bin:$PATH
+  find_installed
   for tool in $(missing "$@"); do
     if [ -n "${SHOAL_INSTALL:-}" ] || ! grep -qsx "$tool" "$declined"; then wanted+=" $tool"; fi
   done

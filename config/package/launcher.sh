@@ -14,8 +14,9 @@ if [ ! -f "$lib/shoal.jar" ]; then
   echo "shoal: $self has no ../lib beside it. Keep the unpacked folder together, and put a link to bin/shoal on the PATH." >&2
   exit 1
 fi
-case "${LC_ALL:-${LC_CTYPE:-${LANG:-C}}}" in
-  C | POSIX) export LC_ALL=C.UTF-8 ;; # Without a locale, Java knows no letter beyond ASCII.
+# Without a locale, as in a container, or with one that ssh has brought and the system lacks, Java knows no letter beyond ASCII.
+case $(locale charmap 2>&1) in
+  *' '* | ANSI_X3.4-1968 | US-ASCII) export LC_ALL=C.UTF-8 ;;
 esac
 . "$lib/start.sh"
 java=$lib/runtime/bin/java

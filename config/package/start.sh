@@ -1,6 +1,6 @@
 # Starts shoal.jar with the flags and AOT caches that lie beside it. ./shoal and an installed shoal both source this file.
 # Relaunch.java makes the same choices for java -jar, at the price of a first JVM.
-# shellcheck shell=dash disable=SC3013
+# shellcheck shell=dash disable=SC3013,SC3028
 
 of_jar() { # says whether file $1 was made of this very jar: the build gives it the jar's time
   [ -e "$folder/$1" ] && [ ! "$folder/$1" -nt "$folder/shoal.jar" ] && [ ! "$folder/$1" -ot "$folder/shoal.jar" ]
@@ -9,6 +9,9 @@ of_jar() { # says whether file $1 was made of this very jar: the build gives it 
 start() { # JAVA FOLDER ARGUMENT…
   local java="$1" folder="$2" name=shoal cache light pages=''
   shift 2
+  case ${OSTYPE:-} in # Windows's Java inherits no further descriptor, and needs Relaunch for its arguments and its console.
+    msys* | cygwin*) exec "$java" -jar "$(cygpath -m "$folder/shoal.jar")" "$@" ;;
+  esac
   of_jar shoal.args || exec "$java" -jar "$folder/shoal.jar" "$@"
   read -r _ light <"$folder/shoal.args"
   case " $light " in

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 /** A checkout with the real scripts and no sources. Its PATH has the shell's usual programs, and stand-ins for the tools of the build. */
 final class ScriptCheckout {
     private static final String USUAL =
-            "awk bash cat chmod cp cut dirname env git grep head mkdir nice readlink rm rmdir script sed sh sleep sort tail tee touch find";
+            "awk bash cat chmod cp cut dirname env git grep head locale mkdir nice readlink rm rmdir script sed sh sleep sort tail tee touch find";
 
     /** There is no HOME, as in a service. */
     final Map<String, String> variables = new HashMap<>();
@@ -34,6 +34,7 @@ final class ScriptCheckout {
                 ".ci/trials.sh",
                 ".ci/programs.sh",
                 "config/build/build.sh",
+                "config/build/kernels.sh",
                 "config/build/tools.sh",
                 "config/package/start.sh")) {
             write(script, Files.readString(Checkout.REPOSITORY.resolve(script)));

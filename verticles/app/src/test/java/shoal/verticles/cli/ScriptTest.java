@@ -12,6 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -76,6 +77,38 @@ final class ScriptTest {
     void letsJavaKnowAllLettersWhereThereIsNoLocale() throws Exception {
         assertEquals("in C.UTF-8\n", run("C"));
         assertEquals("in C.utf8\n", run("C.utf8"));
+    }
+
+    /** Java takes no category of the locale if one is missing. */
+    @ParameterizedTest
+    @ValueSource(strings = {"LC_CTYPE=UTF-8", "LANG=C.utf8 LC_TIME=xx_XX.UTF-8"})
+    @EnabledOnOs(OS.LINUX)
+    void alsoWhereSshHasBroughtALocaleThatIsNotInstalled(String variables) throws Exception {
+        checkout.variables.remove("LC_ALL");
+        assertEquals("in C.UTF-8\n", checkout.shell(variables + " bash shoal --version", 0));
+    }
+
+    @Test
+    void inGitBashJavaKeepsStandardError() throws Exception {
+        checkout.program("bin/java", "echo \"$1 $2\" >&2");
+        checkout.program("bin/cygpath", "echo \"C:/${2##*/}\"");
+        Files.setLastModifiedTime(checkout.write("shoal.args", "# fetch\n"), Files.getLastModifiedTime(jar));
+        assertEquals("-jar C:/shoal.jar\n", checkout.shell("OSTYPE=msys bash shoal demo", 0));
+    }
+
+    @Test
+    void otherSystemsKeepTheirKernelsThroughABuild() throws Exception {
+        checkout.program("bin/zig", "");
+        checkout.program(
+                "native-bridge/src/main/c/build.sh",
+                "[ \"$SHOAL_ZIG_TARGET\" != aarch64-macos ] || { mkdir -p \"$1/macos-aarch64\"; echo >>\"$1/macos-aarch64/built\"; }");
+        assertTrue(checkout.shoal("kernels amiga", 1).contains("takes windows, macos"));
+        Files.setLastModifiedTime(jar, FileTime.from(Instant.EPOCH));
+        checkout.shoal("kernels macos", 0);
+        checkout.shoal("build", 0);
+        Path kernels = directory.resolve("shoal-kernels/macos-aarch64/built");
+        assertEquals(2, Files.readAllLines(kernels).size());
+        assertEquals(Files.getLastModifiedTime(jar), Files.getLastModifiedTime(kernels));
     }
 
     /** The JVM would run the classes in the notes of another jar, such as one that was here before an older one was copied over it. */

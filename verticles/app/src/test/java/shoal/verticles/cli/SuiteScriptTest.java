@@ -82,6 +82,14 @@ final class SuiteScriptTest {
         assertTrue(said.contains(lane + " FAILED"), said);
     }
 
+    @Test
+    void theLanesRunInABashWithoutBashpid() throws Exception {
+        checkout.variables.put(
+                "BASH_ENV", checkout.write("old-bash", "unset BASHPID").toString());
+        String said = checkout.shoal("test", 0);
+        assertTrue(said.contains("compute passed"), said);
+    }
+
     /** The lanes go on after a module has failed, and Maven then exits with 0. */
     @Test
     void aFailureThatMavenOnlyPrintsFailsTheSuite() throws Exception {

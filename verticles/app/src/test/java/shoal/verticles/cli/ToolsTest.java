@@ -116,6 +116,18 @@ final class ToolsTest {
         assertEquals(List.of("brew install maven"), calls());
     }
 
+    /** winget puts zig on the PATH of later terminals only. */
+    @Test
+    void inGitBashWingetBringsZigForTheKernels() throws Exception {
+        checkout.shell("cp bin/javac bin/mvn; cp bin/javac bin/npm", 0);
+        checkout.program("bin/cygpath", "echo \"$2\"");
+        checkout.program(
+                "bin/winget", "zig=Microsoft/WinGet/Packages/$5_Source/zig-1; mkdir -p $zig; cp bin/javac $zig/zig");
+        checkout.program("native-bridge/src/main/c/build.sh", "$CC && echo \"$SHOAL_ZIG_TARGET\" >>calls");
+        checkout.shell("OSTYPE=msys LOCALAPPDATA=$PWD SHOAL_INSTALL=yes bash shoal build", 0);
+        assertEquals(List.of("x86_64-windows-gnu"), calls());
+    }
+
     @Test
     void withoutAManagerItNamesTheWay() throws Exception {
         String said = checkout.shoal("build", 1);

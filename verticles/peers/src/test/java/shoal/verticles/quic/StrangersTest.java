@@ -3,6 +3,7 @@ package shoal.verticles.quic;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.abort;
 import static shoal.verticles.quic.Homes.await;
 
 import ch.qos.logback.classic.Level;
@@ -10,6 +11,9 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import io.vertx.core.Future;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -120,6 +124,11 @@ final class StrangersTest {
 
     @Test
     void aCrowdDisplacesNoGuestOfAnotherAddress() {
+        try {
+            new DatagramSocket(0, InetAddress.ofLiteral("127.0.0.2")).close();
+        } catch (SocketException onAMac) {
+            abort("this system's loopback has only one address");
+        }
         QuicEndpoint owner = owner(LONG);
         PeerConnection guest = await(homes.open(Identity.create(), "127.0.0.2", Role.CLIENT, null, null)
                 .connectAsGuest(owner.bound()));
