@@ -37,6 +37,13 @@ add_kernels() { # JAR OPTION…: a build has only the kernels of its own process
   [ -z "$compiling" ] || [ ! -d "$classes/native/$os-$arch" ] || "$JAVA_HOME/bin/jar" --update --file "$@" -C "$classes" "native/$os-$arch"
 }
 
+add_other_kernels() { # FOLDER: of a jar
+  [ -n "$(find "${other_kernels:?}" -type f 2>/dev/null)" ] || return 0
+  [ -z "$(find "$other_kernels" -type f -exec test {} -ot "${jar:?}" \; -print)" ] || return 0 # They are of an earlier build.
+  cp -R "$other_kernels" "$1"
+  other_kernels=$1/shoal-kernels jar=$1/shoal.jar date_kernels
+}
+
 make_folder() { # writes $work/shoal, which every package holds
   local top=$work/shoal lib runtime
   mkdir -p "$work/jar"
@@ -58,6 +65,7 @@ make_folder() { # writes $work/shoal, which every package holds
   rm -rf "$work/jar" "$work/runtime"
   # The AOT caches are tied to the jar's time, and a zip file keeps no more than even seconds of it.
   touch -t "$(date +%Y%m%d%H%M)" "$lib/shoal.jar"
+  add_other_kernels "$lib"
   say "writing its AOT caches …"
   write_caches "$runtime/bin/java" "$lib"
   for cache in shoal.aot shoal-roles.aot shoal-machine.aot; do
@@ -85,13 +93,14 @@ make_archive() {
 make_deb() {
   local root=$work/deb architecture role
   architecture=$(dpkg --print-architecture)
-  mkdir -p "$root"/{DEBIAN,etc/shoal,usr/bin,usr/lib/{shoal,systemd/system},usr/share/{bash-completion/completions,doc/shoal,shoal}}
+  mkdir -p "$root"/{DEBIAN,etc/shoal,usr/bin,usr/lib/{shoal,sysctl.d,systemd/system},usr/share/{bash-completion/completions,doc/shoal,shoal}}
   cp -a "$work"/shoal/{bin,lib} "$root/usr/lib/shoal" # tar reads these meanwhile, and would take a hard link for a change.
   ln -s ../lib/shoal/bin/shoal "$root/usr/bin/shoal"
   cp -R "$work"/shoal/share/{README.md,docs} "$root/usr/share/doc/shoal"
   cp "$home/LICENSE" "$root/usr/share/doc/shoal/copyright"
   cp "$work/shoal/share/completion.bash" "$root/usr/share/bash-completion/completions/shoal"
   cp "$home/config/schema.json" "$root/usr/share/shoal"
+  cp "$here/deb/50-shoal.conf" "$root/usr/lib/sysctl.d"
   fill "$here/deb/shoal.service" ROLE node >"$root/usr/lib/systemd/system/shoal.service"
   fill "$here/deb/shoal.service" ROLE %i >"$root/usr/lib/systemd/system/shoal@.service"
   for role in node rendezvous coordinator; do # With full paths, a profile means the same to the service and to shoal ls --config.
@@ -143,7 +152,6 @@ make_packages() { # [--release] [--quick] [--as-built]
   if [ $os = windows ]; then # Maven runs no shell script there, and packs what it finds.
     local native=$classes/native
     [ -z "${SHOAL_KERNELS:-}" ] || { mkdir -p "$native" && cp -R "$SHOAL_KERNELS"/. "$native"; }
-    [ -f "$native/windows-$arch/shoal.dll" ] || say "the package gets no native kernels, and will be slower. docs/operate/PACKAGES.md says how to add them."
   fi
   if ! $is_built && { stale || [ $os = windows ] || [ -n "${SHOAL_KERNELS:-}${SHOAL_CROSS_CC:-}${SHOAL_TARGETS:-}" ]; }; then
     need_maven cc npm $packer

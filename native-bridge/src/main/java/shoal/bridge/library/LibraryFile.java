@@ -11,8 +11,10 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.library.KernelFiles;
 
-/** A native library as a file: it lies in the jar, and can be loaded only from a file system. */
+/** A native library as a file: it lies in the jar or beside it, and can be loaded only from a file system. */
 final class LibraryFile {
     private static final String FOLDER = "/native/" + NativeLibrary.platform() + "/";
     private static final Set<PosixFilePermission> OWNER =
@@ -37,7 +39,17 @@ final class LibraryFile {
 
     /** Whether this build has it for this platform, and may use it. @param name such as {@code shoal} for libshoal.so */
     static boolean isInBuild(String name) {
-        return isSwitchedOn() && LibraryFile.class.getResource(FOLDER + System.mapLibraryName(name)) != null;
+        String library = System.mapLibraryName(name);
+        return isSwitchedOn()
+                && (LibraryFile.class.getResource(FOLDER + library) != null
+                        || KernelFiles.besideOwnJar(library) != null);
+    }
+
+    private static @Nullable InputStream open(String library) throws IOException {
+        InputStream inJar = LibraryFile.class.getResourceAsStream(FOLDER + library);
+        return inJar == null && KernelFiles.besideOwnJar(library) instanceof Path file
+                ? Files.newInputStream(file)
+                : inJar;
     }
 
     private static boolean isSwitchedOn() {
@@ -50,11 +62,12 @@ final class LibraryFile {
             throw new AbsentException("the property " + NativeLibrary.SWITCH + " is false", "Leave it out");
         }
         String library = System.mapLibraryName(name);
-        try (InputStream bytes = LibraryFile.class.getResourceAsStream(FOLDER + library)) {
+        try (InputStream bytes = open(library)) {
             if (bytes == null) {
                 throw new AbsentException(
                         "this build has no native library for " + NativeLibrary.platform(),
-                        "Build it on such a machine with a C compiler (cc) in the PATH");
+                        "Build Shoal here with a C compiler, or on another machine with ./shoal kernels "
+                                + NativeLibrary.platform());
             }
             // The JVM's own temporary files would have its random numbers first, and a process that has just started
             // waits for them.

@@ -1,6 +1,7 @@
 package shoal.bridge.library;
 
 import java.io.File;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
@@ -52,18 +53,35 @@ public final class LibraryLoading {
     }
 
     /**
-     * Where others can swap a file in the temporary folder, it is one in the user's home. A container may have neither, and no other
+     * Where others can swap a file in the temporary folder, or none may be run from it, it is one in the user's home. A container may have neither, and no other
      * accounts, so the temporary folder is the last resort.
      */
     static Path folder(Path temporary, Path home) {
-        if (!Files.isDirectory(temporary) || !home.isAbsolute() || ForeignWriters.ofNewFileIn(temporary) == null) {
+        if (!Files.isDirectory(temporary) || !home.isAbsolute() || isFit(temporary)) {
             return temporary;
         }
         Path own = home.resolve(".cache/shoal/native");
         if (Files.isDirectory(home)) {
             own.toFile().mkdirs();
         }
-        return Files.isWritable(own) && ForeignWriters.ofNewFileIn(own) == null ? own : temporary;
+        return isFit(own) ? own : temporary;
+    }
+
+    private static boolean isFit(Path folder) {
+        return ForeignWriters.ofNewFileIn(folder) == null && allowsPrograms(folder);
+    }
+
+    /** No file counts as executable where the file system is mounted with noexec. */
+    private static boolean allowsPrograms(Path folder) {
+        File probe =
+                folder.resolve("shoal-" + Long.toHexString(System.nanoTime())).toFile();
+        try {
+            return probe.createNewFile() && probe.setExecutable(true) && probe.canExecute();
+        } catch (IOException unwritable) {
+            return false;
+        } finally {
+            probe.delete();
+        }
     }
 
     /** Does this when the program ends, and nothing is loaded any more. */

@@ -12,7 +12,7 @@ import java.util.zip.ZipFile;
 import java.util.zip.ZipOutputStream;
 
 /**
- * {@code ./shoal package} runs this to write the jar of one platform. It leaves out the native libraries of the others, and stores the
+ * {@code ./shoal package} runs this to write the jar of one platform. It leaves out the native libraries that the others can do without, and stores the
  * entries uncompressed, because the package's compression then works across them and saves a third.
  */
 final class PlatformJar {
@@ -41,10 +41,7 @@ final class PlatformJar {
     }
 
     private static boolean isNeeded(String name, String platform) {
-        if (name.startsWith("native/")) {
-            return name.startsWith("native/" + platform + "/");
-        }
-        // A machine of another platform that installs from this one cannot do without QUIC.
+        // A machine of another platform that installs from this one needs QUIC, and Shoal's kernels.
         if (!name.startsWith("META-INF/native/") || name.contains("quiche")) {
             return true;
         }

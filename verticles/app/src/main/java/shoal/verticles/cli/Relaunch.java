@@ -4,9 +4,7 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.module.ModuleFinder;
 import java.lang.module.ResolvedModule;
-import java.net.URI;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,6 +12,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.hash.BlockHashers;
+import shoal.bridge.internal.library.BesideJar;
 import shoal.bridge.library.BaseLibrary;
 import shoal.bridge.library.NativeExec;
 import shoal.bridge.library.Windows;
@@ -301,13 +300,13 @@ public final class Relaunch {
     private static List<String> withNotes(List<String> needed, Path jar, String name) {
         var flags = new ArrayList<>(needed);
         Path notes = jar.resolveSibling(name);
-        if (isOf(jar, notes)) {
+        if (BesideJar.isOf(jar, notes)) {
             flags.add("-XX:AOTCache=" + notes);
             flags.add("-Xlog:aot=off");
             flags.add("-Xlog:cds=off");
         }
         Path libraries = jar.resolveSibling(LIBRARIES);
-        if (isOf(jar, libraries)) {
+        if (BesideJar.isOf(jar, libraries)) {
             flags.add("-Djava.library.path=" + libraries);
         }
         return flags;
@@ -318,31 +317,6 @@ public final class Relaunch {
         if (Files.exists(file)) {
             Files.setLastModifiedTime(file, Files.getLastModifiedTime(jar));
         }
-    }
-
-    /**
-     * Says whether a file was made of this very jar, and by its owner. The JVM itself would run the classes in another jar's AOT cache, and
-     * beside a jar in a shared folder anybody can put one.
-     */
-    private static boolean isOf(Path jar, Path file) {
-        try {
-            if (!Files.getLastModifiedTime(file).equals(Files.getLastModifiedTime(jar))) {
-                return false;
-            }
-            for (Path part = file; part != null && !part.equals(jar.getParent()); part = part.getParent()) {
-                if (!owner(part, LinkOption.NOFOLLOW_LINKS).equals(owner(jar))) {
-                    return false;
-                }
-            }
-            return true;
-        } catch (IOException absent) {
-            return false;
-        }
-    }
-
-    /** A number needs no look-up of its name, which would slow each start. */
-    private static Object owner(Path file, LinkOption... options) throws IOException {
-        return Files.getAttribute(file, Windows.IS_HERE ? "owner:owner" : "unix:uid", options);
     }
 
     /** The entry point of the jar. A process passes here twice, so the first pass loads as few classes as it can. */
@@ -455,15 +429,9 @@ public final class Relaunch {
         }
     }
 
-    /**
-     * Returns the jar that holds this class, or null if it runs from classes. The code source would not do: an AOT cache keeps the path
-     * that the jar had on the build machine.
-     */
+    /** Null if this runs from classes. */
     static @Nullable Path jar() {
-        String url = String.valueOf(Relaunch.class.getResource("Relaunch.class"));
-        return url.startsWith("jar:file:")
-                ? Path.of(URI.create(url.substring("jar:".length(), url.lastIndexOf("!/"))))
-                : null;
+        return BesideJar.jarOf(Relaunch.class);
     }
 
     /** A process that Windows has started without a window must not open one. */

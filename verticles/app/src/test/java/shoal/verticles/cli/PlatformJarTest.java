@@ -29,8 +29,9 @@ class PlatformJarTest {
             "META-INF/native/libnetty_transport_native_epoll_aarch_64.so");
 
     @ParameterizedTest
-    @CsvSource({"linux-x86_64,0145678", "linux-aarch64,0245679", "macos-aarch64,034567", "windows-x86_64,04567"})
-    void keepsTheNativeLibrariesOfOnePlatform(String platform, String indices, @TempDir Path directory)
+    @CsvSource({"linux-x86_64,012345678", "linux-aarch64,012345679", "macos-aarch64,01234567", "windows-x86_64,01234567"
+    })
+    void keepsWhatOtherPlatformsNeedToInstallFromIt(String platform, String indices, @TempDir Path directory)
             throws IOException {
         Path jar = directory.resolve("all.jar");
         try (var out = new ZipOutputStream(Files.newOutputStream(jar))) {
