@@ -3,7 +3,6 @@ package shoal.bridge.kernel.ggml;
 import static shoal.bridge.library.InstalledLibrary.real;
 
 import java.io.File;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -20,6 +19,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.ggml.GgmlPackage;
 import shoal.bridge.library.ForeignWriters;
 
 /**
@@ -103,7 +103,10 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
                 .filter(Files::isRegularFile)
                 .flatMap(program -> around(real(program)));
         // On Windows, any user can make a folder with one of the Unix names.
-        return Stream.concat(usual.filter(Path::isAbsolute), besidePrograms);
+        return Stream.concat(
+                Stream.concat(usual, GgmlPackage.folders(environment).flatMap(GgmlFiles::paths))
+                        .filter(Path::isAbsolute),
+                besidePrograms);
     }
 
     private static Stream<Path> around(Path place) {
@@ -173,28 +176,6 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
 
     /** Says how to get a ggml with GPU back ends on this system. */
     public static String remedy() {
-        String debian;
-        try {
-            debian = Files.readString(Path.of("/etc/debian_version")).strip();
-        } catch (IOException otherSystem) {
-            debian = "";
-        }
-        return remedy(System.getProperty("os.name"), debian);
-    }
-
-    /** @param debian its version, or the empty text. Its testing branch and Ubuntu give a code name instead of the number. */
-    static String remedy(String system, String debian) {
-        if (system.startsWith("Windows")) {
-            return "Install it with: winget install ggml.llamacpp";
-        }
-        if (debian.startsWith("13.")) {
-            return "Turn on Debian's backports, and install it with: sudo apt install -t trixie-backports libggml0-backend-vulkan";
-        }
-        if (system.startsWith("Mac")) {
-            return "Install it with: brew install ggml";
-        }
-        return debian.matches("|(1[0-2]\\b|bullseye|bookworm|trixie).*")
-                ? "For a GPU, install a llama.cpp with Vulkan (conda-forge has one) or Ollama: Shoal finds their ggml."
-                : "Install it with: sudo apt install libggml0-backend-vulkan";
+        return GgmlPackage.remedy(System.getenv());
     }
 }

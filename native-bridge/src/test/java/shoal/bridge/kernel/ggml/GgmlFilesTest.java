@@ -1,7 +1,6 @@
 package shoal.bridge.kernel.ggml;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -41,22 +40,6 @@ class GgmlFilesTest {
                 List.of(),
                 GgmlFiles.find(
                         Map.of(GgmlFiles.VARIABLE, directory.resolve("absent").toString())));
-    }
-
-    @ParameterizedTest
-    @CsvSource({
-        "Windows 11, '', winget install",
-        "Mac OS X, '', brew install",
-        "Linux, '', llama.cpp with Vulkan",
-        "Linux, 12.11, llama.cpp with Vulkan",
-        "Linux, trixie/sid, llama.cpp with Vulkan",
-        "Linux, 13.2, -t trixie-backports",
-        "Linux, forky/sid, apt install libggml0",
-        "Linux, 14.0, apt install libggml0"
-    })
-    void namesTheCommandOfEachSystem(String system, String debian, String command) {
-        String remedy = GgmlFiles.remedy(system, debian);
-        assertTrue(remedy.contains(command), remedy);
     }
 
     /** Each line opens one place of an installation to all accounts, and names the back ends that are still taken. */
