@@ -51,16 +51,44 @@ install() {
     TZ=UTC0 touch -t @BUILT@ "$part/$path" # The AOT caches hold only for a jar of this time.
   done <<<"$files"
   # The runtime may need another C library.
-  "$part/lib/runtime/bin/java" -version >/dev/null 2>&1 || rm -rf "$part/lib/runtime" "$part"/lib/*.aot "$part"/lib/*.args
+  LC_ALL=C.UTF-8 "$part/lib/runtime/bin/java" -version >/dev/null 2>&1 || rm -rf "$part/lib/runtime" "$part"/lib/*.aot "$part"/lib/*.args
   mv "$part" "$folder"
 }
 
+tell_missing_libraries() { # A distribution's Java decodes pictures with the system's libraries.
+  local lacking
+  lacking=$(ldd "$folder"/lib/runtime/lib/lib{javajpeg,lcms}.so 2>/dev/null | sed -En 's/.*(lib(jpeg|lcms2)[^ ]*) => not found/\1/p')
+  [ -z "$lacking" ] || echo "This machine cannot read pictures until you install the system's ${lacking//$'\n'/ and }."
+}
+
+offer_path() {
+  # shellcheck disable=SC2016
+  local profile=$HOME/.profile line='export PATH="$HOME/.local/bin:$PATH"' answer=no
+  [[ :$PATH: != *":${link%/*}:"* ]] || return 0
+  case ${SHELL:-}:$OSTYPE in
+    */zsh:*) profile=${ZDOTDIR:-$HOME}/.zshrc ;;
+    */bash:darwin*) [ -e "$profile" ] && [ ! -e "$HOME/.bash_profile" ] || profile=$HOME/.bash_profile ;;
+    */bash:*) profile=$HOME/.bashrc ;;
+    */fish:*) profile=$HOME/.config/fish/config.fish ;;
+  esac
+  if ! grep -qsxF "$line" "$profile"; then
+    [ ! -t 0 ] || read -r -p "Put shoal on your PATH, by a line in ~${profile#"$HOME"}? [Y/n] " answer || answer=no
+    case $answer in
+      '' | [yY] | [yY]es) mkdir -p "${profile%/*}" && printf '\n%s\n' "$line" >>"$profile" ;;
+      *) echo "Call it as ~/.local/bin/shoal, or put that folder on your PATH." && return ;;
+    esac
+  fi
+  echo "A new terminal knows the command shoal. For this one: $line"
+}
+
+[[ $OSTYPE != msys* && $OSTYPE != cygwin* ]] || fail "on Windows, paste the other line of shoal invite --install into PowerShell."
 [ -L "$link" ] || [ ! -e "$link" ] || fail "$link is there already. Join with it: shoal join $invitation -d"
 [ -d "$folder" ] || install
 mkdir -p "${link%/*}"
 ln -sf "$folder/bin/shoal" "$link"
 echo "Shoal is installed as $link."
-[[ :$PATH: = *":${link%/*}:"* ]] || echo "To call it by its name: export PATH=\$HOME/.local/bin:\$PATH"
+tell_missing_libraries
 "$link" --version >/dev/null 2>&1 ||
   fail "the inviting machine's Java (@PLATFORM@) does not run here, so only the jar was taken. Install Java 25 or later, such as Temurin from adoptium.net, and run: $link join $invitation -d"
-exec "$link" join "$invitation" --background "$@" 3<&-
+"$link" join "$invitation" --background "$@" 3<&-
+offer_path

@@ -130,6 +130,7 @@
         <directory>../../config/package</directory>
         <targetPath>package</targetPath>
         <includes>
+          <include>install.ps1</include>
           <include>install.sh</include>
           <include>launcher.sh</include>
           <include>start.sh</include>

@@ -688,6 +688,12 @@ class HouseTest {
                 "codec.base",
                 "codec.member",
                 "codec.wire");
+        List.of("verticles.install", "verticles.service").forEach(user -> may(user, "bridge.library"));
+        may("verticles.gpu", "bridge.gpu", "bridge.kernel", "bridge.kernel.ggml", "verticles.config");
+        may("verticles.gpu", "verticles.environment", "verticles.order");
+        List.of("launcher", "machine", "cli.machine", "cli.swarm")
+                .forEach(user -> may("verticles." + user, "verticles.gpu"));
+        may("verticles.machine", "bridge.library");
         may("verticles.api", "verticles.api.kept");
         may("codec.kept", "codec.base", "codec.member", "codec.wire");
         may("verticles.api.kept", "codec.residency");
@@ -1270,7 +1276,7 @@ class HouseTest {
                 "|",
                 "(bench|verticles\\.(environment|testbed))\\..*",
                 "verticles\\.(cli\\.(Main|Relaunch|WindowsChild)|document\\.ReaderMain)",
-                "bridge\\.(library|gpu|kernel\\.(cuda|opencl))\\..*|bridge\\.kernel\\.device\\.KernelCache",
+                "bridge\\.(library|gpu|kernel\\.(cuda|opencl))\\..*|bridge\\.kernel\\.(device\\.KernelCache|ggml\\.GgmlFiles)",
                 // These have the defaults for tests and benches that make no environment.
                 "verticles\\..*\\.(LocalSecret|QuicEndpoint\\$Settings|ConsoleLog\\$StandardError)"));
         return classes.stream()

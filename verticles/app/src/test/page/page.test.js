@@ -109,6 +109,9 @@ test("the remedy of a problem works, and pieces show by source", async () => {
   await page.locator("#invitation canvas").screenshot({ path: "invitation.png" });
   writeFileSync("invitation.txt", code);
   await inspectPhone(page, "invitation");
+  await context.grantPermissions(["clipboard-read"]);
+  await button("Copy the line for Linux or macOS").click();
+  assert.match(await page.evaluate(() => navigator.clipboard.readText()), new RegExp(`^bash -c .* ${code}$`));
   await button("Close").click();
   node = shoal(
     "join",

@@ -9,6 +9,7 @@ import { button, byId, element, update } from "./dom.js";
 import { follow } from "./feed.js";
 import { keepEngine } from "./fetching.js";
 import { sentence } from "./format.js";
+import { offerGpu } from "./gpu.js";
 import { releaseLeftOver } from "./kept-answer.js";
 import { copy, copyNews, keptModel } from "./kept-model.js";
 import { followKeeping, showKeeping } from "./kept-model-menu.js";
@@ -135,6 +136,7 @@ restoreSettings();
 followKeeping();
 copyNews.addEventListener("change", () => isAlone && showProblem(absence()));
 followMembers();
+offerGpu();
 followPeople();
 followRequests();
 followPerson(() => {

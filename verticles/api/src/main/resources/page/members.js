@@ -11,7 +11,7 @@ import { qrCode } from "./qr.js";
  * @typedef {{name: string, role: string, online: boolean}} Member
  * @typedef {{model: string, machines: {machine: string, percent: number}[], whole: boolean, lost_with: string[], trouble: string}} Copies
  * @typedef {{machine: string, may_invite: boolean, invites_here: boolean, members: Member[], copies?: Copies[]}} Roster
- * @typedef {{code: string, qr: string[], local_only: boolean}} Invitation
+ * @typedef {{code: string, qr: string[], local_only: boolean, line?: string, powershell_line?: string, install_trouble?: string}} Invitation
  */
 
 const REFRESH_MILLIS = 5000;
@@ -34,7 +34,8 @@ export function followMembers() {
     event.preventDefault();
     result.replaceChildren("Making the invitation …");
     try {
-      const answer = await ask("v1/shoal/invitations", undefined, Object.fromEntries(new FormData(form)));
+      const wish = { ...Object.fromEntries(new FormData(form)), install: true };
+      const answer = await ask("v1/shoal/invitations", undefined, wish);
       showInvitation(await answer.json());
     } catch (failure) {
       result.replaceChildren(element("p", { class: "error" }, reasonOf(failure)));
@@ -109,7 +110,7 @@ function holdings({ members, copies = [] }, name, role) {
 }
 
 /** @param {Invitation} invitation */
-function showInvitation({ code, qr, local_only }) {
+function showInvitation({ code, qr, local_only, line, powershell_line, install_trouble }) {
   const command = `shoal join ${code}`;
   const copy = copyButton(command);
   form.hidden = true;
@@ -117,6 +118,15 @@ function showInvitation({ code, qr, local_only }) {
     qrCode(qr, "The invitation as a QR code"),
     element("p", {}, "Run this on the other machine:"),
     element("div", { class: "row" }, element("code", {}, command), copy),
+    line && powershell_line
+      ? element(
+          "div",
+          { id: "install-lines" },
+          element("p", {}, "If it has no Shoal yet, paste this into its terminal instead:"),
+          copyButton(line, "Copy the line for Linux or macOS"),
+          copyButton(powershell_line, "Copy the line for PowerShell"),
+        )
+      : element("p", {}, `Shoal cannot be installed from here: ${install_trouble}`),
     element("small", {}, "It admits one machine within 24 hours. Keep it as secret as a password."),
     local_only ? element("p", {}, LOCAL_ONLY) : "",
   );

@@ -49,8 +49,10 @@ import shoal.verticles.cli.swarm.AdminCommand;
 import shoal.verticles.cli.swarm.ConfigCommand;
 import shoal.verticles.cli.swarm.DoctorCommand;
 import shoal.verticles.cli.swarm.DownCommand;
+import shoal.verticles.cli.swarm.FinishUpgradeCommand;
 import shoal.verticles.cli.swarm.ForgetCommand;
 import shoal.verticles.cli.swarm.GatekeeperCommand;
+import shoal.verticles.cli.swarm.GpuCommand;
 import shoal.verticles.cli.swarm.InviteCommand;
 import shoal.verticles.cli.swarm.JoinCommand;
 import shoal.verticles.cli.swarm.LeaveCommand;
@@ -125,6 +127,7 @@ final class ShoalCommand implements Runnable {
                             entry("forget", ForgetCommand.class),
                             entry("plan", PlanCommand.class),
                             entry("doctor", DoctorCommand.class),
+                            entry("gpu", GpuCommand.class),
                             entry("verify", VerifyCommand.class),
                             entry("demo", DemoCommand.class))),
             new Group(
@@ -168,6 +171,7 @@ final class ShoalCommand implements Runnable {
                     "Other",
                     List.of(
                             entry("completion", CompletionCommand.class),
+                            entry("finish-upgrade", FinishUpgradeCommand.class),
                             entry("rehearse", RehearseCommand.class),
                             entry("rehearse-machine", RehearseMachineCommand.class),
                             entry("rehearse-roles", RehearseRolesCommand.class))));
@@ -304,8 +308,10 @@ final class ShoalCommand implements Runnable {
                 : Suggestion.of(
                         word,
                         COMMANDS.stream()
+                                .filter(command -> !command.getValue()
+                                        .getAnnotation(Command.class)
+                                        .hidden())
                                 .map(Map.Entry::getKey)
-                                .filter(name -> !name.startsWith("rehearse"))
                                 .toList());
     }
 

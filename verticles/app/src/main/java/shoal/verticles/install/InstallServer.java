@@ -8,7 +8,6 @@ import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -32,11 +31,12 @@ final class InstallServer {
     /** A firewall can be opened for it. If it is taken, any other does. */
     private static final int USUAL_PORT = 51829;
 
+    private static final String POWERSHELL = "install.ps1";
     private static final long REVIEW_MILLIS = 10_000;
     private static final int IDLE_SECONDS = 30;
     private static final int MAX_CONNECTIONS = 32;
 
-    private record Offer(BooleanSupplier isOpen, ProgramFiles files, String script) {}
+    private record Offer(BooleanSupplier isOpen, ProgramFiles files, String script, String powershell) {}
 
     private final Vertx vertx;
 
@@ -53,48 +53,57 @@ final class InstallServer {
     }
 
     /** It blocks. */
-    static String script(Reply.Program program) throws IOException {
-        try (InputStream in = ProgramFiles.script("install.sh")) {
-            return new String(in.readAllBytes(), StandardCharsets.UTF_8)
-                    .replace("\r", "")
-                    .replace("@FOLDER@", Installation.folderName(program))
-                    .replace("@PLATFORM@", program.platform())
-                    .replace(
-                            "@BUILT@",
-                            DateTimeFormatter.ofPattern("yyyyMMddHHmm.ss", Locale.ROOT)
-                                    .format(Instant.ofEpochSecond(program.built())
-                                            .atOffset(ZoneOffset.UTC)))
-                    .replace(
-                            "@FILES@",
-                            program.files().stream()
-                                    .map(file -> String.join(
-                                            " ",
-                                            file.sha256(),
-                                            String.valueOf(file.size()),
-                                            file.executable() ? "755" : "644",
-                                            String.valueOf(file.portable()),
-                                            file.path()))
-                                    .collect(Collectors.joining("\n")));
-        }
+    private static String script(String name, Reply.Program program) throws IOException {
+        return ProgramFiles.script(name)
+                .replace("@SECONDS@", String.valueOf(program.built()))
+                .replace("@FOLDER@", Installation.folderName(program))
+                .replace("@PLATFORM@", program.platform())
+                .replace(
+                        "@BUILT@",
+                        DateTimeFormatter.ofPattern("yyyyMMddHHmm.ss", Locale.ROOT)
+                                .format(Instant.ofEpochSecond(program.built()).atOffset(ZoneOffset.UTC)))
+                .replace(
+                        "@FILES@",
+                        program.files().stream()
+                                .map(file -> String.join(
+                                        " ",
+                                        file.sha256(),
+                                        String.valueOf(file.size()),
+                                        file.executable() ? "755" : "644",
+                                        String.valueOf(file.portable()),
+                                        file.path()))
+                                .collect(Collectors.joining("\n")));
+    }
+
+    private static String sha256(String script) {
+        return Hash256.sha256(script.getBytes(StandardCharsets.UTF_8)).toHex();
     }
 
     Future<Reply.ProgramOffer> offer(String host, BooleanSupplier isOpen, ProgramFiles files) {
-        return vertx.executeBlocking(() -> script(files.program()), false).compose(script -> {
-            String token = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
-            if (offers.isEmpty()) {
-                vertx.setPeriodic(REVIEW_MILLIS, this::review);
-            }
-            offers.put(token, new Offer(isOpen, files, script));
-            return servers.computeIfAbsent(host, _ -> listen(host, USUAL_PORT).recover(_ -> listen(host, 0)))
-                    .onFailure(_ -> servers.remove(host))
-                    .map(server -> new Reply.ProgramOffer(
-                            host,
-                            server.actualPort(),
-                            token,
-                            Hash256.sha256(script.getBytes(StandardCharsets.UTF_8))
-                                    .toHex(),
-                            Installation.jarHash(files.program())));
-        });
+        return vertx.executeBlocking(
+                        () -> new Offer(
+                                isOpen,
+                                files,
+                                script("install.sh", files.program()),
+                                script(POWERSHELL, files.program())),
+                        false)
+                .compose(offer -> {
+                    String token = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
+                    if (offers.isEmpty()) {
+                        vertx.setPeriodic(REVIEW_MILLIS, this::review);
+                    }
+                    offers.put(token, offer);
+                    return servers.computeIfAbsent(
+                                    host, _ -> listen(host, USUAL_PORT).recover(_ -> listen(host, 0)))
+                            .onFailure(_ -> servers.remove(host))
+                            .map(server -> new Reply.ProgramOffer(
+                                    host,
+                                    server.actualPort(),
+                                    token,
+                                    sha256(offer.script),
+                                    sha256(offer.powershell),
+                                    Installation.jarHash(files.program())));
+                });
     }
 
     private Future<HttpServer> listen(String host, int port) {
@@ -127,6 +136,8 @@ final class InstallServer {
             sent = Future.failedFuture("no such offer");
         } else if (parts.length == 2) {
             sent = response.end(offer.script);
+        } else if (parts[2].equals(POWERSHELL)) {
+            sent = response.end(offer.powershell);
         } else if (offer.files.onDisk(parts[2]) instanceof Path file) {
             sent = response.sendFile(file.toString());
         } else {

@@ -18,6 +18,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.library.KernelFiles;
+import shoal.bridge.library.NativeLibrary;
 import shoal.verticles.order.Reply;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.service.OwnProgram;
@@ -53,16 +55,35 @@ public record Installation(Path home) {
                 .orElse("");
     }
 
+    /** One jar is offered again when it has got kernels for another platform. */
     static String folderName(Reply.Program program) {
-        return (program.version() + "-" + program.built()).replaceAll("[^\\w.-]", "_");
+        return (program.version() + "-" + program.built() + "-"
+                        + program.kernels().size())
+                .replaceAll("[^\\w.-]", "_");
     }
 
     public static boolean isNewer(Reply.Program offered, Path jar) throws IOException {
         return BY_AGE.compare(
                                 offered,
-                                new Reply.Program(ProgramFiles.version(jar), ProgramFiles.built(jar), "", List.of()))
+                                new Reply.Program(
+                                        ProgramFiles.version(jar), ProgramFiles.built(jar), "", List.of(), List.of()))
                         > 0
                 && !has(jar, jarHash(offered));
+    }
+
+    /** Whether it is that very jar, and now with the native kernels that this machine lacks. */
+    public static boolean bringsKernels(Reply.Program offered, Path jar) throws IOException {
+        return hasKernels(offered)
+                && !KernelFiles.platforms(jar).contains(NativeLibrary.platform())
+                && has(jar, jarHash(offered));
+    }
+
+    public static boolean takesKernelsAway(Reply.Program offered, Path jar) throws IOException {
+        return !hasKernels(offered) && KernelFiles.platforms(jar).contains(NativeLibrary.platform());
+    }
+
+    private static boolean hasKernels(Reply.Program program) {
+        return program.kernels().contains(NativeLibrary.platform());
     }
 
     private static boolean has(Path file, String sha256) throws IOException {

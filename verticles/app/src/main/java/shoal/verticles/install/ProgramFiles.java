@@ -1,8 +1,10 @@
 package shoal.verticles.install;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
@@ -12,6 +14,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
@@ -21,6 +24,7 @@ import java.util.jar.JarFile;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.library.KernelFiles;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.OwnProgram;
 
@@ -41,6 +45,7 @@ public final class ProgramFiles {
     private static final int PART_BYTES = 512 << 10;
 
     private final SortedMap<String, Path> files = new TreeMap<>();
+    private final List<String> kernelsBeside;
     private final Reply.Program program;
 
     ProgramFiles(Path jar, Path runtime) throws IOException {
@@ -59,6 +64,8 @@ public final class ProgramFiles {
                                     .matches())
                     .forEach(file -> files.put("lib/runtime/" + runtime.relativize(file), file));
         }
+        kernelsBeside = KernelFiles.beside(jar);
+        kernelsBeside.forEach(file -> files.put("lib/" + file, jar.resolveSibling(file)));
         files.put(JAR, jar);
         files.keySet().removeIf(PATH.asMatchPredicate().negate());
         var listed = new ArrayList<Reply.ProgramFile>();
@@ -71,10 +78,10 @@ public final class ProgramFiles {
                         file == null ? part(path, 0).length : Files.size(file),
                         sha256(in),
                         file == null || Files.isExecutable(file),
-                        file == null || path.equals(JAR)));
+                        file == null || path.equals(JAR) || kernelsBeside.contains(path.substring("lib/".length()))));
             }
         }
-        program = new Reply.Program(version(jar), built(jar), platform(), listed);
+        program = new Reply.Program(version(jar), built(jar), platform(), listed, KernelFiles.platforms(jar));
     }
 
     static ProgramFiles ofThisProcess() throws IOException {
@@ -114,17 +121,21 @@ public final class ProgramFiles {
         }
     }
 
-    static InputStream script(String name) {
-        return Objects.requireNonNull(ProgramFiles.class.getResourceAsStream("/package/" + name));
+    /** A clone that Git for Windows has made without the project's attributes has CRLF. */
+    static String script(String name) throws IOException {
+        try (InputStream in = Objects.requireNonNull(ProgramFiles.class.getResourceAsStream("/package/" + name))) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8).replace("\r", "");
+        }
     }
 
     Reply.Program program() {
         return program;
     }
 
-    /** A clone's jar is built anew while it runs. */
+    /** A clone's jar is built anew while it runs, and gets further kernels. */
     boolean isCurrent() throws IOException {
-        return built(Objects.requireNonNull(files.get(JAR))) == program.built();
+        Path jar = Objects.requireNonNull(files.get(JAR));
+        return built(jar) == program.built() && KernelFiles.beside(jar).equals(kernelsBeside);
     }
 
     /** Null for a script, and for a path that is not the program's. */
@@ -134,7 +145,7 @@ public final class ProgramFiles {
 
     private InputStream open(String path) throws IOException {
         if (SCRIPTS.get(path) instanceof String name) {
-            return script(name);
+            return new ByteArrayInputStream(script(name).getBytes(StandardCharsets.UTF_8));
         }
         if (files.get(path) instanceof Path file) {
             return Files.newInputStream(file);

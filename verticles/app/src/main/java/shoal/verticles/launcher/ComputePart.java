@@ -22,6 +22,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.gpu.GpuState;
 import shoal.verticles.group.GroupHost;
 import shoal.verticles.group.GroupVerticle;
 import shoal.verticles.holders.HoldersVerticle;
@@ -55,6 +56,7 @@ final class ComputePart {
     private final Map<Integer, Long> draftBytes = new ConcurrentHashMap<>();
 
     private volatile StageHost stages;
+    private volatile GpuState gpu;
     private volatile boolean hasStarted;
     private volatile CompletableFuture<CommandVerticle.Offer> offer = new CompletableFuture<>();
 
@@ -62,6 +64,7 @@ final class ComputePart {
         this.machine = machine;
         this.probes = probes;
         stages = open(machine.profile());
+        gpu = findGpu(machine.profile());
         caches = new CacheRetention(
                 machine.environment(),
                 machine.profile(),
@@ -75,6 +78,14 @@ final class ComputePart {
 
     private StageHost open(Profile profile) {
         return new StageHost(profile.compute(), profile.store().directoryPath(), probes.kernels());
+    }
+
+    private GpuState findGpu(Profile profile) {
+        return GpuState.of(machine.environment().variables(), profile.compute(), stages.kernelsName());
+    }
+
+    GpuState gpu() {
+        return gpu;
     }
 
     StageHost stages() {
@@ -190,7 +201,9 @@ final class ComputePart {
         Machine.Running running = machine.running();
         offer = new CompletableFuture<>();
         if (machine.holdsLayers()) {
-            LOG.warn("a setting has changed, so this machine loads its layers anew");
+            LOG.warn(
+                    "{}, so this machine loads its layers anew",
+                    next.equals(machine.profile()) ? "the GPU is tried" : "a setting has changed");
         }
         // The layers are dropped behind the present micro-batch, however long that takes.
         running.bus().await(running.bus().ask(Addresses.UNLOAD_ALL, true));
@@ -199,7 +212,9 @@ final class ComputePart {
             running.bus().await(running.peers().vertx().undeploy(deployments.removeLast()));
         }
         Optional<String> refusal = reopen(next);
-        deploy(refusal.isEmpty() ? next : machine.profile());
+        Profile opened = refusal.isEmpty() ? next : machine.profile();
+        gpu = findGpu(opened);
+        deploy(opened);
         running.bus().tell(Addresses.MEMORY_OFFERED, stages.memoryBytes());
         running.bus().broadcast(running.peers().nodeId(), new Command.NodeReady());
         return refusal;

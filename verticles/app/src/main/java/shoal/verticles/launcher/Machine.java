@@ -38,6 +38,8 @@ import shoal.verticles.config.Variable;
 import shoal.verticles.dht.SavedTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
+import shoal.verticles.gpu.GpuDesk;
+import shoal.verticles.gpu.GpuState;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
@@ -52,7 +54,7 @@ import shoal.verticles.trace.Tracer;
  * One machine of a swarm, which is all that {@code up}, {@code join} or a role runs. Its {@link Membership} says which {@link Part}s it has.
  * It takes nothing from the process, so a JVM can have several.
  */
-public final class Machine implements AutoCloseable {
+public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private static final Logger LOG = LoggerFactory.getLogger(Machine.class);
     private static final Duration STEP = Duration.ofSeconds(60);
     private static final int TERMINATED = 143;
@@ -306,6 +308,20 @@ public final class Machine implements AutoCloseable {
                 running().bus().tell(Addresses.KEEP_ALIVE, next.api().keepAliveSeconds());
             }
             profile = next;
+        }
+    }
+
+    @Override
+    public @Nullable GpuState gpu() {
+        return compute instanceof ComputePart part ? part.gpu() : null;
+    }
+
+    @Override
+    public void reopen() throws IOException {
+        synchronized (changing) {
+            if (compute instanceof ComputePart part) {
+                replace(part, profile);
+            }
         }
     }
 

@@ -14,6 +14,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.NearbySwarms;
+import shoal.verticles.lan.WslNat;
 import shoal.verticles.launcher.OwnAddresses;
 
 /** What a machine finds in its home network. */
@@ -50,10 +51,11 @@ public final class HomeNetwork {
                 || NetworkInterface.getByInetAddress(wanted) != null;
     }
 
-    /** Without the permission, other machines would only seem to be off. */
+    /** Other machines would only seem to be off. */
     public static void tellIfBarred(Environment environment, MachineSettings settings) throws IOException {
-        if (LocalNetworkPermission.isNeeded() && own(settings) != null && LocalNetworkPermission.isRefused()) {
-            environment.println(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY);
+        if (!settings.profile().quic().isLoopback()) {
+            MachineWarnings.barriers(WslNat.isHere(), LocalNetworkPermission.isRefused())
+                    .forEach(text -> environment.println("This machine: " + text));
         }
     }
 

@@ -24,6 +24,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.gpu.GpuDesk;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.install.ProgramDesk;
 import shoal.verticles.launcher.Machine;
@@ -56,6 +57,7 @@ final class OrderDesk extends VerticleBase {
     private final Machine machine;
     private final CapacitySurvey survey;
     private final ProgramDesk programs;
+    private final GpuDesk gpu;
     private final Machine.Running node;
     private final SwarmBook book;
     private final SwarmView view;
@@ -66,6 +68,7 @@ final class OrderDesk extends VerticleBase {
     /** @param started completes once the console has said how the start went */
     OrderDesk(
             Machine machine,
+            Path store,
             SwarmBook book,
             SwarmView view,
             Departure departure,
@@ -77,6 +80,7 @@ final class OrderDesk extends VerticleBase {
         survey = new CapacitySurvey(node, () -> machine.profile().compute().threadCount(), book);
         this.book = book;
         programs = new ProgramDesk(node.peers(), node.bus(), book);
+        gpu = new GpuDesk(node.peers().vertx(), machine.environment(), store, machine);
         this.view = view;
         this.departure = departure;
         this.drain = drain;
@@ -86,6 +90,7 @@ final class OrderDesk extends VerticleBase {
     public Future<?> start() {
         survey.answerMembers();
         programs.answerMembers();
+        new MachineWarnings(machine).answerMembers();
         node.bus().answerLocally(Addresses.ORDER, this::carryOut);
         return Future.succeededFuture();
     }
@@ -132,6 +137,9 @@ final class OrderDesk extends VerticleBase {
                     return new Reply.Done();
                 });
             case Order.Setting(String key, JsonNode value) -> vertx.executeBlocking(() -> apply(key, value), false);
+            case Order.Gpu() -> gpu.state();
+            case Order.TryGpu() -> gpu.tryGpu();
+            case Order.InstallGgml(boolean agreed) -> gpu.answerOffer(agreed);
             case Order.Variables() ->
                 Future.succeededFuture(
                         new Reply.Variables(new Variables(machine.environment().variables()).ofDownloads()));

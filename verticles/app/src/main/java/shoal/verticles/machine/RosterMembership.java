@@ -227,7 +227,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                 () -> NodeMemory.memoryBytes(started.profile().compute())));
         view = new SwarmView(started, book, page(), settings.software());
         var answers = new Drain(started, view);
-        node.deploy(new OrderDesk(started, book, view, departure, answers, toldStart));
+        node.deploy(new OrderDesk(started, settings.store(), book, view, departure, answers, toldStart));
         drain = answers;
     }
 

@@ -36,6 +36,7 @@ public final class SwarmView {
     private final CommandBus bus;
     private final @Nullable String page;
     private final Profile.Api api;
+    private final MachineWarnings warnings;
 
     SwarmView(Machine machine, SwarmBook book, @Nullable String page, String software) {
         Machine.Running node = machine.running();
@@ -43,6 +44,7 @@ public final class SwarmView {
         this.book = book;
         this.page = page;
         api = machine.profile().api();
+        warnings = new MachineWarnings(machine);
         peers = node.peers();
         bus = node.bus();
         loop = peers.vertx().getOrCreateContext();
@@ -134,14 +136,17 @@ public final class SwarmView {
         return picture(true)
                 .compose(swarm -> members(swarm)
                         .compose(roster -> models(swarm).compose(models -> {
+                            Future<List<Reply.Warning>> warned =
+                                    warnings.ofMembers(roster).otherwise(List.of());
                             models.forEach(this::name);
                             boolean isIdle = swarm.hasSteward() && swarm.loads().isEmpty();
                             return Future.join(models.stream()
                                             .map(this::blameFiles)
                                             .toList())
                                     .transform(_ -> pages())
-                                    .compose(pages ->
-                                            copies.map(all -> new Reply.Status(roster, isIdle, models, pages, all)));
+                                    .compose(pages -> Future.all(copies, warned)
+                                            .map(_ -> new Reply.Status(
+                                                    roster, isIdle, models, pages, copies.result(), warned.result())));
                         })));
     }
 

@@ -2,12 +2,12 @@ package shoal.verticles.service;
 
 import java.io.File;
 import java.io.IOException;
-import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import shoal.bridge.internal.library.BesideJar;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 
@@ -20,11 +20,7 @@ public final class OwnProgram {
 
     /** Empty if this runs from classes, as in an IDE or a test. */
     public static Optional<Path> jar() throws IOException {
-        String url = String.valueOf(OwnProgram.class.getResource("OwnProgram.class"));
-        return url.startsWith("jar:file:")
-                ? Optional.of(Path.of(URI.create(url.substring("jar:".length(), url.lastIndexOf("!/"))))
-                        .toRealPath())
-                : Optional.empty();
+        return BesideJar.jarOf(OwnProgram.class) instanceof Path jar ? Optional.of(jar.toRealPath()) : Optional.empty();
     }
 
     /** The jar of this process, or a later one that an upgrade has installed. A package's older command must not undo that upgrade. */

@@ -86,6 +86,14 @@ final class Systemd extends UserService {
         run("systemctl", "--user", "disable", "--now", UNIT);
     }
 
+    /** logind may kill all that a login has started when it ends. */
+    @Override
+    public List<String> outsideLogin() throws InterruptedException {
+        return succeeds("systemd-run", "--user", "--scope", "--quiet", "true")
+                ? List.of("systemd-run", "--user", "--scope", "--quiet", "--")
+                : List.of();
+    }
+
     @Override
     public void start() throws IOException, InterruptedException {
         run("systemctl", "--user", "restart", UNIT);

@@ -98,6 +98,11 @@ public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler
     /** @throws IOException with cause and remedy if this system would refuse every service */
     public void requireUsable() throws IOException, InterruptedException {}
 
+    /** The words before a command that let it outlive the user's login, as the service does. */
+    public List<String> outsideLogin() throws InterruptedException {
+        return List.of();
+    }
+
     public abstract void start() throws IOException, InterruptedException;
 
     abstract String definition(List<String> command, Map<String, String> variables);

@@ -342,6 +342,7 @@ public final class Addresses {
     /** Another member asks what this machine can hold, and how fast it is. */
     public static final Ask<MemberOrder.Capacity, Reply.Capacity> CAPACITY = new Ask<>("local.capacity");
 
+    public static final Ask<MemberOrder.Warnings, Reply.Warnings> WARNINGS = new Ask<>("local.warnings");
     public static final Ask<MemberOrder.Program, Reply.Program> PROGRAM = new Ask<>("local.program");
     public static final Ask<MemberOrder.ProgramPart, Reply.ProgramPart> PROGRAM_PART = new Ask<>("local.program-part");
 

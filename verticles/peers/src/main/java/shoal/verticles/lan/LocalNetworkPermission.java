@@ -11,13 +11,13 @@ import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
 
 /**
- * From version 15, macOS lets a program reach the local network only with its user's permission (Apple's TN3179). What Terminal starts is
- * exempt, and a service is not. A refused packet fails at once, as if there were no route.
+ * From version 15, macOS lets a program reach the local network only with its user's permission (Apple's TN3179). What Terminal and ssh start is
+ * exempt, but only while the login lasts. Other terminals need the permission themselves, and so does a service. A refused packet fails at once, as if there were no route.
  */
 public final class LocalNetworkPermission {
     public static final String REFUSED = "macOS does not let Shoal reach the local network";
     public static final String REMEDY =
-            "Allow java or shoal in System Settings > Privacy & Security > Local Network, then start Shoal again.";
+            "Allow java, shoal or the terminal's app in System Settings > Privacy & Security > Local Network, then run: shoal restart";
 
     private static final int FIRST_VERSION = 15;
     private static final int DNS_HEADER_BYTES = 12;

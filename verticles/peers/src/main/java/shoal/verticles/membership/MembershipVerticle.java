@@ -303,6 +303,7 @@ public final class MembershipVerticle extends VerticleBase {
             case MemberOrder.Standing _ -> Future.succeededFuture(new Reply.Done());
             case MemberOrder.Capacity order -> bus.ask(Addresses.CAPACITY, order);
             case MemberOrder.SweepCaches order -> bus.ask(Addresses.SWEEP_CACHES, order);
+            case MemberOrder.Warnings order -> bus.ask(Addresses.WARNINGS, order);
             case MemberOrder.Program order -> bus.ask(Addresses.PROGRAM, order);
             case MemberOrder.ProgramPart order -> bus.ask(Addresses.PROGRAM_PART, order);
             case MemberOrder.Requests _, MemberOrder.CancelRequests _

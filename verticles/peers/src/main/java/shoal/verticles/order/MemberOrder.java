@@ -26,6 +26,9 @@ public sealed interface MemberOrder<R> {
     /** What a machine asks the owner when its hello is refused. Only a member gets an answer. */
     record Standing() implements MemberOrder<Reply.Done> {}
 
+    /** Asks what keeps the receiver from its full speed. */
+    record Warnings() implements MemberOrder<Reply.Warnings> {}
+
     /** Asks which Shoal the receiver runs. */
     record Program() implements MemberOrder<Reply.Program> {}
 

@@ -93,6 +93,15 @@ public sealed interface Order<R extends Reply> {
     /** Applies a profile key's saved value to the running machine. */
     record Setting(String key, JsonNode value) implements Order<Reply.Setting> {}
 
+    /** Asks what the machine does with its GPU. */
+    record Gpu() implements Order<Reply.Gpu> {}
+
+    /** Opens the kernels anew, so that a GPU whose ggml has just been installed is tried. It is answered after the trial. */
+    record TryGpu() implements Order<Reply.Gpu> {}
+
+    /** Answers the offer to install ggml. The installation goes on after the reply, and asks for no password. */
+    record InstallGgml(boolean agreed) implements Order<Reply.Gpu> {}
+
     /** Asks for the environment variables that the machine downloads with. */
     record Variables() implements Order<Reply.Variables> {}
 }

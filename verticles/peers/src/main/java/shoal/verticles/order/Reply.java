@@ -31,8 +31,22 @@ public sealed interface Reply {
             boolean idle,
             List<JsonNode> models,
             @JsonUnwrapped Pages pages,
-            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Copies> copies)
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Copies> copies,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Warning> warnings)
             implements Reply {}
+
+    /** @param text one of {@link Warnings#texts} */
+    record Warning(String machine, String text) {}
+
+    /** @param texts each has a cause and its remedy, and follows the machine's name */
+    record Warnings(List<String> texts) implements Reply {}
+
+    /**
+     * @param state {@code none}, {@code used}, {@code slower}, {@code unusable}, {@code lacks-ggml}, {@code installing} or {@code failed}
+     * @param commands would install ggml; empty if nothing is to be installed, or no package manager can
+     * @param isNew whether the user has not answered this offer yet
+     */
+    record Gpu(String state, String text, List<String> commands, boolean isNew) implements Reply {}
 
     record Members(
             @JsonUnwrapped Roster roster,
@@ -133,14 +147,18 @@ public sealed interface Reply {
     /**
      * @param token is in the path of each request, and admits to nothing else
      * @param scriptHash the SHA-256 of the installer, which has those of all files
+     * @param powershellHash the same for Windows
      */
-    record ProgramOffer(String host, int port, String token, String scriptHash, String jarHash) implements Reply {}
+    record ProgramOffer(String host, int port, String token, String scriptHash, String powershellHash, String jarHash)
+            implements Reply {}
 
     /**
      * @param built the time of its jar, in seconds since 1970
      * @param platform as {@code uname -sm} prints it
+     * @param kernels the platforms that it has native kernels for, such as {@code macos-aarch64}
      */
-    record Program(String version, long built, String platform, List<ProgramFile> files) implements Reply {}
+    record Program(String version, long built, String platform, List<ProgramFile> files, List<String> kernels)
+            implements Reply {}
 
     /** @param portable whether it serves on other platforms too */
     record ProgramFile(String path, long size, String sha256, boolean executable, boolean portable) {}

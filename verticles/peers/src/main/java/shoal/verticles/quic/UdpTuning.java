@@ -58,7 +58,6 @@ final class UdpTuning {
     private static final int JOINED_BYTES = 65_536;
 
     private static final int FLUSH_BYTES = 256 * 1024;
-    private static final int SOCKET_BUFFER_BYTES = 4 << 20;
 
     /**
      * Of the socket, before its writers are told to wait. The codec flushes whenever that happens: below {@link #FLUSH_BYTES} hardly two
@@ -82,8 +81,8 @@ final class UdpTuning {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
-                channel.config().setOption(ChannelOption.SO_RCVBUF, SOCKET_BUFFER_BYTES);
-                channel.config().setOption(ChannelOption.SO_SNDBUF, SOCKET_BUFFER_BYTES);
+                channel.config().setOption(ChannelOption.SO_RCVBUF, SocketBuffers.WANTED_BYTES);
+                channel.config().setOption(ChannelOption.SO_SNDBUF, SocketBuffers.WANTED_BYTES);
                 boolean joined = sending.isLoopback() && receivesJoined(channel);
                 boolean together = !joined
                         && channel.config()

@@ -82,6 +82,7 @@ class OrderCodecTest {
                         false,
                         List.of(),
                         new Reply.Pages(null, null, null, null),
+                        List.of(),
                         List.of()),
                 OrderCodec.readReply(new Order.Status(), new Frame.Order("{\"members\":[{\"name\":\"a\"}]}")));
     }

@@ -51,7 +51,7 @@ public final class RouteRights {
                     Caller.MANAGER,
                     "POST /api/pull, POST /api/create, POST /api/copy, DELETE /api/delete",
                     Caller.OWN_USER,
-                    "GET /v1/shoal/requests, POST /v1/shoal/requests/cancel, POST /v1/shoal/invitations, GET /v1/shoal/people, POST /v1/shoal/people, POST /v1/shoal/people/:name, DELETE /v1/shoal/people/:name"));
+                    "GET /v1/shoal/requests, POST /v1/shoal/requests/cancel, POST /v1/shoal/invitations, GET /v1/shoal/gpu, POST /v1/shoal/gpu, GET /v1/shoal/people, POST /v1/shoal/people, POST /v1/shoal/people/:name, DELETE /v1/shoal/people/:name"));
 
     private static final String ALLOWED = "allowed";
 

@@ -18,13 +18,14 @@ import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RouteRights;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
+import shoal.verticles.order.InstallLine;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Lists a swarm's members, and takes the orders of this machine's user: invitations, and the list of people. */
+/** Lists a swarm's members, and takes the orders of this machine's user: invitations, the list of people, and the GPU. */
 public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights, Profile profile, boolean hasRoster) {
     private static final Duration VALID = Duration.ofHours(24);
 
@@ -34,6 +35,9 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
     public void mount(Router router) {
         router.get("/v1/shoal/members").handler(request -> answer(request, this::members));
         router.post("/v1/shoal/invitations").handler(request -> answer(request, this::invite));
+        router.get("/v1/shoal/gpu")
+                .handler(request -> answer(request, _ -> give(new Order.Gpu()).map(MemberRoutes::json)));
+        router.post("/v1/shoal/gpu").handler(request -> answer(request, this::answerGpuOffer));
         router.get("/v1/shoal/people")
                 .handler(
                         request -> answer(request, _ -> give(new Order.People()).map(MemberRoutes::json)));
@@ -78,10 +82,27 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                     }
                     return bodies.read(request);
                 })
-                .compose(body -> give(invitation(Fields.text(body, "", "role"))))
-                // QR has a denser mode for capitals, and join takes either case.
-                .map(made -> withQrCode(made, made.code().toUpperCase(Locale.ROOT))
-                        .put("local_only", profile.quic().isLoopback()));
+                .compose(body -> invite(invitation(Fields.text(body, "", "role")), Fields.flag(body, "install")));
+    }
+
+    private Future<ObjectNode> invite(Order.Invite order, boolean installs) {
+        return give(order).compose(made -> {
+            // QR has a denser mode for capitals, and join takes either case.
+            ObjectNode json = withQrCode(made, made.code().toUpperCase(Locale.ROOT))
+                    .put("local_only", profile.quic().isLoopback());
+            return !installs
+                    ? Future.succeededFuture(json)
+                    : give(new Order.OfferProgram(String.valueOf(made.id())))
+                            .map(offer -> json.put("line", InstallLine.forBash(offer, made.code()))
+                                    .put("powershell_line", InstallLine.forPowerShell(offer, made.code())))
+                            .otherwise(failure -> json.put("install_trouble", failure.getMessage()));
+        });
+    }
+
+    private Future<ObjectNode> answerGpuOffer(RoutingContext request) {
+        return bodies.read(request)
+                .compose(body -> give(new Order.InstallGgml(Fields.flag(body, "install"))))
+                .map(MemberRoutes::json);
     }
 
     private Future<ObjectNode> addPerson(RoutingContext request) {

@@ -9,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.Orders;
@@ -90,6 +91,10 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
         return book.isOwner()
                 && book.roster().members().size() == 1
                 && !book.people().isOpen();
+    }
+
+    public boolean computes() {
+        return book.right().includes(Right.COMPUTE);
     }
 
     public String swarmName() {

@@ -17,6 +17,8 @@ import shoal.verticles.api.ollama.OllamaDefaults;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.Capacities;
+import shoal.verticles.cli.machine.GpuOffer;
+import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmModels;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.document.FileKind;
@@ -84,6 +86,7 @@ public final class RunCommand implements Callable<Integer> {
         String typed = String.join(" ", words);
         String prompt = Stream.of(piped, typed).filter(part -> !part.isBlank()).collect(Collectors.joining("\n\n"));
         SwarmModels swarm = SwarmModels.starting(environment, store);
+        offerGgml(store.find());
         String name = swarm.obtain(model, store);
         ObjectNode fields = SwarmModels.about(name).put("keep_alive", settings.keepAlive);
         var conversation = new SwarmConversation(
@@ -113,6 +116,13 @@ public final class RunCommand implements Callable<Integer> {
             new ChatLoop(environment, conversation).converse(_ -> {});
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    private void offerGgml(MachineStore machine) throws IOException, InterruptedException {
+        var offer = new GpuOffer(environment, machine.path());
+        if (offer.isDue() && machine.computes() && offer.makeOnce(offer.savedSettings())) {
+            offer.tryNow(machine);
+        }
     }
 
     private int recommend() throws IOException {

@@ -104,7 +104,9 @@ final class Background {
 
     /** Ends the machine, and starts it with the same options. A service keeps its variables, and a process gets this shell's. Returns whether it runs. */
     boolean restart(Duration limit) throws IOException, InterruptedException {
-        return restart(lastStart(), OwnProgram.command(environment), limit);
+        Start how = lastStart();
+        tellLostVariables(how);
+        return restart(how, OwnProgram.command(environment), limit);
     }
 
     /** @param directory null for this process's */
@@ -118,17 +120,19 @@ final class Background {
                 .orElseThrow(() -> new IOException(
                         "this Shoal was not started in the background by this version. End it with shoal down, and start it with: shoal "
                                 + machine.command() + " --background"));
-        boolean isService = isService(options);
+        var directory = new File(startNote().path("directory").asString("")); // An option may have a relative path.
+        return new Start(options, isService(options), directory.isDirectory() ? directory : null);
+    }
+
+    void tellLostVariables(Start how) throws IOException {
         var lost = new TreeSet<>(variables());
         lost.removeAll(new Variables(environment.variables()).names());
-        if (!isService && !lost.isEmpty()) {
+        if (!how.asService && !lost.isEmpty()) {
             Terminal.printWrapped(
                     environment,
                     "The last start had " + String.join(", ", lost)
                             + ", which this shell lacks, and so does the new start.");
         }
-        var directory = new File(startNote().path("directory").asString("")); // An option may have a relative path.
-        return new Start(options, isService, directory.isDirectory() ? directory : null);
     }
 
     /**

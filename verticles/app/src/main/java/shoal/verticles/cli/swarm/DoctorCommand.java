@@ -32,6 +32,7 @@ import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.library.BaseLibrary;
 import shoal.bridge.library.ForeignWriters;
 import shoal.bridge.library.LibraryLoading;
 import shoal.bridge.library.NativeLibrary;
@@ -54,12 +55,14 @@ import shoal.verticles.forecast.Pick;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.lan.LocalNetworkPermission;
+import shoal.verticles.lan.WslNat;
 import shoal.verticles.launcher.JoinCheck;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.RouterCheck;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.quic.NativeQuic;
+import shoal.verticles.quic.SocketBuffers;
 import shoal.verticles.service.UserService;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -494,6 +497,10 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private void permissions() {
+        if (WslNat.isHere()) {
+            not(Verdict.NOTE, "this machine", WslNat.CAUSE, WslNat.REMEDY);
+        }
+        SocketBuffers.cap().ifPresent(cap -> findings.add(new Finding("network", Verdict.NOTE, cap, null)));
         if (LocalNetworkPermission.isRefused()) {
             not(Verdict.NOTE, "local network", LocalNetworkPermission.REFUSED, LocalNetworkPermission.REMEDY);
         } else if (LocalNetworkPermission.isNeeded()
@@ -502,7 +509,7 @@ public final class DoctorCommand implements Callable<Integer> {
             not(
                     Verdict.NOTE,
                     "local network",
-                    "the service needs a permission of macOS that this terminal does not; shoal logs says if it lacks it",
+                    "the service needs a permission of macOS that this terminal does not; shoal status says if it lacks it",
                     LocalNetworkPermission.REMEDY);
         }
         if (ForeignWriters.ofNewFileIn(LibraryLoading.folder()) instanceof String fault) {
@@ -528,10 +535,14 @@ public final class DoctorCommand implements Callable<Integer> {
 
     /** Repeats what {@code ./shoal} has told a user who built without a tool. */
     private void build() {
-        boolean hasKernels = NativeLibrary.class.getResource("/native/" + NativeLibrary.platform()) != null;
+        boolean hasKernels = BaseLibrary.isInBuild();
         String remedy = "'./shoal build' offers to install it.";
         if (!hasKernels) {
-            not(Verdict.NOTE, "build", "without a C compiler there are no native kernels: models run slower", remedy);
+            not(
+                    Verdict.NOTE,
+                    "build",
+                    "there are no native kernels for " + NativeLibrary.platform() + ": models run slower",
+                    KernelOffer.remedy());
         }
         if (!PageFiles.HAS_WLLAMA) {
             not(Verdict.NOTE, "build", "without npm, the page cannot keep a model on a device", remedy);

@@ -50,19 +50,7 @@ public final class DownCommand implements Callable<Integer> {
     static boolean end(Environment environment, MachineStore machine, Duration limit)
             throws IOException, InterruptedException {
         try (var display = new ProgressDisplay(environment)) {
-            if (machine.isRunning()) {
-                display.show("ending");
-                try (Orders orders = machine.orders()) {
-                    DrainWait.await(
-                            order -> orders.give(order, DrainWait.ORDER_TIMEOUT),
-                            limit,
-                            "Ctrl-C keeps Shoal running; shoal down --now ends it at once.",
-                            display::println,
-                            display::show);
-                } catch (IOException unreachable) {
-                    display.println("Not waiting for answers: " + unreachable.getMessage());
-                }
-            }
+            awaitAnswers(display, machine, limit);
             ProcessHandle process = Orders.process(machine.path()).orElse(null);
             boolean wouldRestart = Restarts.end(machine.path());
             if (process == null) {
@@ -72,5 +60,23 @@ public final class DownCommand implements Callable<Integer> {
             environment.lifetime().terminate(process);
         }
         return true;
+    }
+
+    /** The machine takes requests again a few seconds later, unless it is ended. */
+    static void awaitAnswers(ProgressDisplay display, MachineStore machine, Duration limit)
+            throws IOException, InterruptedException {
+        if (machine.isRunning()) {
+            display.show("ending");
+            try (Orders orders = machine.orders()) {
+                DrainWait.await(
+                        order -> orders.give(order, DrainWait.ORDER_TIMEOUT),
+                        limit,
+                        "Ctrl-C keeps Shoal running; shoal down --now ends it at once.",
+                        display::println,
+                        display::show);
+            } catch (IOException unreachable) {
+                display.println("Not waiting for answers: " + unreachable.getMessage());
+            }
+        }
     }
 }

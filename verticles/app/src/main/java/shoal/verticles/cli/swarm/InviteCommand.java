@@ -27,9 +27,9 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.install.InstallLine;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.order.InstallLine;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -123,7 +123,7 @@ public final class InviteCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, InterruptedException {
         if (page) {
             requireAlone("--page");
             String address = store.find().give(new Order.Page()).ownPage();
@@ -153,7 +153,7 @@ public final class InviteCommand implements Callable<Integer> {
         }
     }
 
-    private void invite() throws IOException {
+    private void invite() throws IOException, InterruptedException {
         Duration valid = valid();
         if (uses < 1 || uses > Roster.MAX_MEMBERS) {
             throw new ProfileException("--uses is " + uses + ", allowed are 1.." + Roster.MAX_MEMBERS + ".");
@@ -183,14 +183,16 @@ public final class InviteCommand implements Callable<Integer> {
         }
     }
 
-    private void tellInstall(MachineStore found, Reply.Invitation invitation) throws IOException {
+    private void tellInstall(MachineStore found, Reply.Invitation invitation) throws IOException, InterruptedException {
+        KernelOffer.make(environment, !json);
         Reply.ProgramOffer offer = found.give(new Order.OfferProgram(String.valueOf(invitation.id())));
-        String line = InstallLine.of(offer, invitation.code());
-        String jar = "http://" + offer.host() + ":" + offer.port() + "/" + offer.token() + "/lib/shoal.jar";
+        String line = InstallLine.forBash(offer, invitation.code());
+        String powershell = InstallLine.forPowerShell(offer, invitation.code());
         if (json) {
             environment.println(((ObjectNode) OrderCodec.json(invitation))
                     .put("line", line)
-                    .put("jar", jar)
+                    .put("powershell_line", powershell)
+                    .put("jar", InstallLine.address(offer) + "/lib/shoal.jar")
                     .put("jar_sha256", offer.jarHash()));
             return;
         }
@@ -205,8 +207,10 @@ public final class InviteCommand implements Callable<Integer> {
                                 .replace('\n', ' '));
         environment.note("");
         environment.println(line);
-        environment.note("\nWindows needs Java 25, and this file. Compare its hash (Get-FileHash shoal.jar):\n  " + jar
-                + "\n  " + offer.jarHash() + "\nThen run java -jar shoal.jar join, and give it the line's last word.");
+        environment.note(
+                offer.powershellHash().isEmpty()
+                        ? "\nThe Shoal that runs here is too old for Windows. Run shoal restart."
+                        : "\nOn Windows, paste this one into PowerShell instead:\n\n" + powershell);
     }
 
     private void list(SwarmBook book) {

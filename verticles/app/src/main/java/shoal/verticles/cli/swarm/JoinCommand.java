@@ -145,6 +145,7 @@ public final class JoinCommand implements Callable<Integer> {
         }
 
         machineOptions.tellSettings();
+        machineOptions.offerGgml(settings, book);
         if (machineOptions.isBackground()) {
             return machineOptions.startInBackground(settings, book, false)
                     ? CommandLine.ExitCode.OK

@@ -23,6 +23,7 @@ import shoal.codec.base.NodeId;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.machine.GpuOffer;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.DefaultStore;
@@ -353,6 +354,14 @@ final class MachineOptions {
         }
         if (!assignments.isEmpty() && !unattended) {
             environment.println("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
+        }
+    }
+
+    /** The machine starts afterwards, and then tries its GPU. */
+    void offerGgml(MachineSettings settings, SwarmBook book) throws InterruptedException {
+        if (!unattended && new MachineStore(environment, settings.store(), book).computes()) {
+            new GpuOffer(environment, settings.store())
+                    .makeOnce(settings.profile().compute());
         }
     }
 

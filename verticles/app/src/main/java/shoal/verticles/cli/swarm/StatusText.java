@@ -3,6 +3,7 @@ package shoal.verticles.cli.swarm;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -19,6 +20,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -41,7 +43,7 @@ final class StatusText {
     }
 
     /** @param mirrors as {@link MembersText#mirrors} */
-    static String of(Reply.Status status, Set<String> mirrors, boolean details) {
+    static String of(Reply.Status status, Set<String> mirrors, boolean details, TerminalSize size) {
         boolean sumsUp = !details && status.roster().members().size() > ControlPlane.SMALL_SWARM;
         var parts = new ArrayList<String>();
         parts.add(ErrorLine.printable("\"" + status.roster().swarm() + "\""
@@ -50,7 +52,7 @@ final class StatusText {
                                 ? "      page and API  " + status.pages().page()
                                 : ""))
                 + forPeople(status.pages()));
-        parts.add(troubles(status));
+        parts.add(troubles(status, size));
         status.models().stream()
                 .sorted(Comparator.comparing(model -> model.path("ready").asBoolean(false)))
                 .forEach(model -> parts.add(model(model, sumsUp)));
@@ -71,14 +73,14 @@ final class StatusText {
     }
 
     /** One line for each thing that is wrong, the worst first. A model that is not ready follows with its own reason. */
-    private static String troubles(Reply.Status status) {
+    private static String troubles(Reply.Status status, TerminalSize size) {
         List<String> offline = status.roster().members().stream()
                 .filter(member -> Boolean.FALSE.equals(member.online()))
                 .map(Reply.Member::name)
                 .toList();
         List<String> detours = LinksText.detours(status);
         return Stream.concat(
-                        CopiesText.troubles(status),
+                        Stream.concat(CopiesText.troubles(status), warnings(status)),
                         Stream.of(
                                 offline.isEmpty()
                                         ? ""
@@ -88,8 +90,17 @@ final class StatusText {
                                         ? ""
                                         : "No direct link for " + MembersText.some(detours) + "; --details says why."))
                 .filter(line -> !line.isEmpty())
-                .map(line -> ErrorLine.printable("! " + line))
+                .map(line -> size.wrap("! ", ErrorLine.printable(line)))
                 .collect(Collectors.joining("\n"));
+    }
+
+    /** Machines with the same warning share its line. */
+    private static Stream<String> warnings(Reply.Status status) {
+        var alike = new LinkedHashMap<String, List<String>>();
+        status.warnings()
+                .forEach(each -> alike.computeIfAbsent(each.text(), _ -> new ArrayList<>())
+                        .add(each.machine()));
+        return alike.entrySet().stream().map(each -> MembersText.some(each.getValue()) + ": " + each.getKey());
     }
 
     /** The lines that follow the page's address, each after a line break. */

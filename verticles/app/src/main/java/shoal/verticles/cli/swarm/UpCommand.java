@@ -191,6 +191,7 @@ public final class UpCommand implements Callable<Integer> {
                 new Administrator(book).configure("compute.contextLength", context.toString());
             }
             machineOptions.tellSettings();
+            machineOptions.offerGgml(settings, book);
             if (!machineOptions.isBackground()) {
                 run(settings, book, seeds);
                 return CommandLine.ExitCode.OK;

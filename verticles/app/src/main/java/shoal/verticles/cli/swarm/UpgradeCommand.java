@@ -1,11 +1,12 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +14,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import shoal.bridge.library.NativeLibrary;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
@@ -34,6 +36,8 @@ import shoal.verticles.service.UserService;
         description = "Take an administrator's newer Shoal, and start it.",
         mixinStandardHelpOptions = true)
 public final class UpgradeCommand implements Callable<Integer> {
+    private static final Duration POLL = Duration.ofMillis(50);
+
     @Mixin
     private final SwarmStoreOption store;
 
@@ -55,7 +59,7 @@ public final class UpgradeCommand implements Callable<Integer> {
         if (System.getProperty("os.name").startsWith("Windows")
                 || !(environment.home().directory() instanceof Path home)) {
             throw new IOException(
-                    "upgrade needs Linux or macOS, and a home folder. Here, take the jar whose address shoal invite --install prints on an administrator's machine.");
+                    "upgrade needs Linux or macOS, and a home folder. On Windows, run shoal down, and paste the PowerShell line that shoal invite --install prints on an administrator's machine.");
         }
         var newest = machine.give(new Order.Programs()).offers().entrySet().stream()
                 .max(Map.Entry.comparingByValue(Installation.BY_AGE))
@@ -65,62 +69,96 @@ public final class UpgradeCommand implements Callable<Integer> {
                                                 .allMatch(machine.book().machine()::equals)
                                         ? "this machine is the only administrator, and the others upgrade from it. Install a newer package here, and run shoal restart."
                                         : "no administrator offers Shoal: their machines are off, or run an earlier version. Switch one on, and try again."));
-        if (!Installation.isNewer(
-                newest.getValue(), OwnProgram.newestJar(environment).orElse(ProgramFiles.ownJar()))) {
+        Reply.Program program = newest.getValue();
+        Path jar = OwnProgram.newestJar(environment).orElse(ProgramFiles.ownJar());
+        if (!Installation.isNewer(program, jar) && !Installation.bringsKernels(program, jar)) {
             environment.println("No administrator has a newer Shoal than this one, " + Version.number() + ".");
             return CommandLine.ExitCode.OK;
         }
-        var installation = new Installation(home);
-        try (FileChannel _ = installation.lock()) {
-            upgrade(machine, installation, newest.getKey(), newest.getValue(), limit);
+        if (Installation.takesKernelsAway(program, jar)) {
+            throw new IOException("the administrator's Shoal has no native kernels for " + NativeLibrary.platform()
+                    + ", and would be slower here, so nothing is changed. Run ./shoal kernels "
+                    + NativeLibrary.platform()
+                    + " in its clone, and upgrade again.");
         }
-        return CommandLine.ExitCode.OK;
+        return upgrade(machine, new Installation(home), newest.getKey(), program, limit);
     }
 
-    private void upgrade(
+    private int upgrade(
             MachineStore machine, Installation installation, String from, Reply.Program program, Duration limit)
             throws IOException, InterruptedException {
         var background = new Background(environment, machine);
         Background.Start how = background.lastStart();
-        List<String> earlier = OwnProgram.command(environment);
-        List<String> linked = List.of(installation.link().toString());
-        if (how.asService() && !UserService.ofSystem(environment).isInstalledFor(machine.path(), linked)) {
-            throw new IOException(
-                    "the service starts a Shoal that upgrade leaves alone. Upgrade that as you installed it; or run shoal service uninstall, start Shoal with --background, upgrade, and install the service again.");
-        }
-        Path launcher = fetch(machine, installation, from, program);
-        if (!runs(launcher.resolveSibling("../lib/runtime/bin/java"))) {
-            Installation.dropRuntime(launcher);
-        }
-        Path before = installation.use(launcher);
-        Lifetime.Hook undo = environment.lifetime().atExit("upgrade", () -> {
-            try {
-                installation.use(before);
-                environment.note("The upgrade is called off. If Shoal is down: shoal " + machine.command() + " -d");
-            } catch (IOException failed) {
-                throw new UncheckedIOException(failed);
+        background.tellLostVariables(how);
+        var finish = new ArrayList<String>();
+        if (how.asService()) {
+            UserService service = UserService.ofSystem(environment);
+            if (!service.isInstalledFor(
+                    machine.path(), List.of(installation.link().toString()))) {
+                throw new IOException(
+                        "the service starts a Shoal that upgrade leaves alone. Upgrade that as you installed it; or run shoal service uninstall, start Shoal with --background, upgrade, and install the service again.");
             }
-        });
-        environment.println("handing over, and starting Shoal " + program.version() + " …");
-        boolean hasStarted = starts(background, how, linked, limit);
-        undo.cancel();
-        if (!hasStarted) {
-            installation.use(before);
-            environment.println("going back to Shoal " + Version.number() + " …");
-            boolean isBack = background.restart(how, earlier, Duration.ZERO);
-            throw new IOException("Shoal " + program.version() + " did not start"
-                    + (isBack ? ", so this machine runs " + Version.number() + " again" : ", nor did the earlier one")
-                    + ". shoal logs says why.");
+            finish.addAll(service.outsideLogin());
         }
-        installation.keepOnly(launcher, ProgramFiles.ownJar());
-        environment.println("This machine runs Shoal " + program.version() + " now.");
-        if (OwnProgram.onPath(environment)
-                .filter(Files::isExecutable)
-                .findFirst()
-                .filter(installation.link()::equals)
-                .isEmpty()) {
+        finish.addAll(OwnProgram.command(environment));
+        try (FileChannel _ = installation.lock();
+                var display = new ProgressDisplay(environment)) {
+            Path launcher = fetch(machine, installation, from, program);
+            if (!runs(launcher.resolveSibling("../lib/runtime/bin/java"))) {
+                Installation.dropRuntime(launcher);
+            }
+            finish.addAll(List.of(
+                    "finish-upgrade",
+                    launcher.toString(),
+                    program.version(),
+                    "--store",
+                    machine.path().toString()));
+            DownCommand.awaitAnswers(display, machine, limit);
+            display.show("");
+        }
+        int exitCode = follow(finish, machine.path().resolve("upgrade.log"));
+        if (exitCode == CommandLine.ExitCode.OK
+                && OwnProgram.onPath(environment)
+                        .filter(Files::isExecutable)
+                        .findFirst()
+                        .filter(installation.link()::equals)
+                        .isEmpty()) {
             Terminal.printWrapped(
                     environment, "Call it as " + installation.link() + ", or put that folder first in your PATH.");
+        }
+        return exitCode;
+    }
+
+    /** Repeats the command's lines, which go through a file, since a pipe would break with this process. Returns its exit code. */
+    private int follow(List<String> command, Path output) throws IOException, InterruptedException {
+        Process process = environment
+                .lifetime()
+                .spawn(environment.child(command).redirectErrorStream(true).redirectOutput(output.toFile()));
+        process.getOutputStream().close();
+        Lifetime.Hook leaving = environment
+                .lifetime()
+                .atExit(
+                        "upgrade",
+                        () -> environment.note(
+                                "\nOnce it has handed over, the upgrade goes on alone. shoal logs says how it ends."));
+        try {
+            int shown = 0;
+            for (boolean hasEnded = false; !hasEnded; ) {
+                hasEnded = process.waitFor(POLL);
+                String text = new String(Files.readAllBytes(output), StandardCharsets.UTF_8);
+                int end = text.lastIndexOf('\n') + 1;
+                for (String line : text.substring(shown, end).lines().toList()) {
+                    if (line.startsWith("shoal: ")) {
+                        Terminal.noteWrapped(environment, line);
+                    } else {
+                        Terminal.printWrapped(environment, line);
+                    }
+                }
+                shown = end;
+            }
+            return process.exitValue();
+        } finally {
+            leaving.cancel();
         }
     }
 
@@ -156,15 +194,6 @@ public final class UpgradeCommand implements Callable<Integer> {
                             .waitFor()
                     == 0;
         } catch (IOException otherCLibrary) {
-            return false;
-        }
-    }
-
-    private static boolean starts(Background background, Background.Start how, List<String> program, Duration limit)
-            throws InterruptedException {
-        try {
-            return background.restart(how, program, limit);
-        } catch (IOException failed) {
             return false;
         }
     }

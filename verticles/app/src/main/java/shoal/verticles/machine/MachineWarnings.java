@@ -1,0 +1,103 @@
+package shoal.verticles.machine;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import shoal.bridge.library.NativeLibrary;
+import shoal.codec.wire.Role;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.gpu.GpuState;
+import shoal.verticles.lan.LocalNetworkPermission;
+import shoal.verticles.lan.WslNat;
+import shoal.verticles.launcher.Machine;
+import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.Reply;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.quic.SocketBuffers;
+
+/** What keeps a machine from its full speed or from its network, and that only its user can mend. {@code status} shows it for each member. */
+final class MachineWarnings {
+    /** A status does not wait long for a member that is busy. */
+    private static final Duration ANSWER = Duration.ofSeconds(1);
+
+    private final Machine machine;
+    private final Machine.Running node;
+
+    MachineWarnings(Machine machine) {
+        this.machine = machine;
+        node = machine.running();
+    }
+
+    void answerMembers() {
+        node.bus().answerLocally(Addresses.WARNINGS, _ -> own(() -> false));
+    }
+
+    /** Those of this machine, and of the members that are connected. An earlier Shoal tells none. */
+    Future<List<Reply.Warning>> ofMembers(Reply.Roster roster) {
+        return node.peers().connected().compose(connected -> {
+            List<Future<List<Reply.Warning>>> asked = roster.members().stream()
+                    .map(member -> ask(roster, member, connected)
+                            .map(told -> told.texts().stream()
+                                    .map(text -> new Reply.Warning(member.name(), text))
+                                    .toList())
+                            .otherwise(List.of()))
+                    .toList();
+            return Future.all(asked)
+                    .map(_ -> asked.stream()
+                            .flatMap(each -> each.result().stream())
+                            .toList());
+        });
+    }
+
+    private Future<Reply.Warnings> ask(Reply.Roster roster, Reply.Member member, List<PeerConnection> connected) {
+        if (member.name().equals(roster.machine())) {
+            return own(() -> hasLostLocalNetwork(roster, LocalNetworkPermission::isRefused));
+        }
+        return connected.stream()
+                .filter(peer -> Boolean.TRUE.equals(member.online())
+                        && peer.role() != Role.CLIENT
+                        && peer.id().toHex().equals(member.id()))
+                .findFirst()
+                .map(peer -> new MemberOrder.Warnings().sendTo(peer, ANSWER))
+                .orElseGet(() -> Future.failedFuture("it is not connected"));
+    }
+
+    /** macOS may take the permission away long after the start, and only this process can tell. Its probe sends a packet. */
+    static boolean hasLostLocalNetwork(Reply.Roster roster, BooleanSupplier isRefused) {
+        return roster.members().stream().anyMatch(member -> Boolean.FALSE.equals(member.online()))
+                && isRefused.getAsBoolean();
+    }
+
+    private Future<Reply.Warnings> own(BooleanSupplier isRefused) {
+        return node.peers()
+                .vertx()
+                .executeBlocking(
+                        () -> {
+                            var texts = new ArrayList<String>();
+                            if (!machine.profile().quic().isLoopback()) {
+                                barriers(WslNat.isHere(), isRefused.getAsBoolean())
+                                        .forEach(texts::add);
+                                SocketBuffers.cap().ifPresent(texts::add);
+                            }
+                            if (machine.gpu() instanceof GpuState gpu) {
+                                gpu.warning().ifPresent(texts::add);
+                                if (NativeLibrary.get() instanceof NativeLibrary.Absent) {
+                                    texts.add(
+                                            "it has no native kernels, and computes more slowly. Run there: shoal doctor");
+                                }
+                            }
+                            return new Reply.Warnings(texts);
+                        },
+                        false);
+    }
+
+    static Stream<String> barriers(boolean isBehindWsl, boolean isRefused) {
+        return Stream.concat(
+                Stream.of(WslNat.CAUSE + ". " + WslNat.REMEDY).filter(_ -> isBehindWsl),
+                Stream.of(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY)
+                        .filter(_ -> isRefused));
+    }
+}
