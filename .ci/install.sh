@@ -61,6 +61,9 @@ install_nvidia() { wheels "$nvidia" "nvidia-cuda-nvcc==$nvcc_version" "nvidia-cu
 install_lavapipe() { conda "$programs/lavapipe-26.2.3" mesa-lavapipe=26.2.3 libvulkan-loader vulkan-validation-layers=1.4.341; }
 install_clean_root() { bootstrap "$clean_root" "$(. /etc/os-release && echo "$VERSION_CODENAME")" --format=tar --variant=essential --include=passwd; }
 install_bare_root() { bootstrap "$bare_root" trixie --format=tar --variant=minbase --include=git,ca-certificates,sudo; }
+install_vulkan_root() { bootstrap "$vulkan_root" trixie --format=tar --variant=minbase --include=sudo,mesa-vulkan-drivers; }
+install_old_bash() { conda "$old_bash" bash=4.4.18; } # No registry has an older one.
+install_powershell() { conda "$powershell" powershell=7.6.1; }
 
 install_torrent_clients() {
   debian python3-libtorrent aria2 transmission-cli

@@ -1,6 +1,5 @@
 package shoal.codec.serving.world;
 
-import shoal.codec.base.NodeId;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.codec.serving.world.SimClients.CABLE;
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.base.NodeId;
 
 /** Requests overlap on several machines, with the real coordinator. */
 class ReplicaSimTest {

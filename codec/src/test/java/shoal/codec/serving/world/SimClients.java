@@ -1,7 +1,5 @@
 package shoal.codec.serving.world;
 
-import shoal.codec.base.NodeId;
-import java.util.function.Function;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.time.Duration;
@@ -12,8 +10,10 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import shoal.codec.base.NodeId;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
