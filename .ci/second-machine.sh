@@ -127,6 +127,7 @@ zip -qd newer/lib/shoal.jar 'native/*'
 check "an upgrade takes no kernels away" 1 'no native kernels for linux.*shoal kernels' as ann 'shoal upgrade'
 check "a new machine installs without them" 0 joined as ben "$(line) --name cellar --listen-addr 127.0.0.1"
 check "status names it" 0 '! cellar: it has no native kernels' desk status
+rm -rf newer/lib/shoal-kernels
 mv native newer/lib/shoal-kernels
 chown -R --reference newer/lib/shoal.jar newer/lib/shoal-kernels
 find newer/lib/shoal-kernels -type f -exec touch -r newer/lib/shoal.jar {} +
