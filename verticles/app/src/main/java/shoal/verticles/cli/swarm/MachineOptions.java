@@ -199,7 +199,9 @@ final class MachineOptions {
             HomeNetwork.await(environment, checked, NETWORK_TIMEOUT);
         }
         checked.check();
-        HomeNetwork.tellIfBarred(environment, checked);
+        if (!background) { // A start in the background repeats its machine's lines.
+            HomeNetwork.tellIfBarred(environment, checked);
+        }
         int free = freeApiPort(checked.profile().api(), saved.values().containsKey("api.port"));
         if (!saved.equals(before)) {
             saved.write();
