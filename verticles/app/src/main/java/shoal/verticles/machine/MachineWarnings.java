@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import shoal.bridge.library.NativeLibrary;
+import shoal.codec.base.Bounds;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.gpu.GpuState;
@@ -22,6 +23,11 @@ import shoal.verticles.quic.SocketBuffers;
 final class MachineWarnings {
     /** A status does not wait long for a member that is busy. */
     private static final Duration ANSWER = Duration.ofSeconds(1);
+
+    /** The texts of all members must fit one reply. */
+    private static final int MOST_TEXTS = 6;
+
+    private static final int MOST_CHARACTERS = 300;
 
     private final Machine machine;
     private final Machine.Running node;
@@ -41,7 +47,9 @@ final class MachineWarnings {
             List<Future<List<Reply.Warning>>> asked = roster.members().stream()
                     .map(member -> ask(roster, member, connected)
                             .map(told -> told.texts().stream()
-                                    .map(text -> new Reply.Warning(member.name(), text))
+                                    .limit(MOST_TEXTS)
+                                    .map(text ->
+                                            new Reply.Warning(member.name(), Bounds.abridge(text, MOST_CHARACTERS)))
                                     .toList())
                             .otherwise(List.of()))
                     .toList();
