@@ -82,7 +82,7 @@ line="$(desk invite --install 2>&1 | grep '^& {') --name attic --store attic --l
 expect "PowerShell runs nothing unless the hash is right" 'did not arrive intact' paste_line "$(sed -E "s/'[0-9a-f]{8}([0-9a-f]{56})'/'00000000\1'/" <<<"$line")"
 expect "the line for PowerShell installs from Linux, and joins" 'Shoal is installed.*joined' paste_line "$line"
 expect "that member computes with native kernels" 'attic +serving.*"content":"[^"]' has_kernels
-cp -R "/run/Zoë's files" /run/files # Wine's cmd garbles such names.
+cp -Rp "/run/Zoë's files" /run/files # Wine's cmd garbles such names.
 sed -i 's|/run/jdk/bin/java|D:\\moved\\java.exe|' /run/files/Microsoft/WindowsApps/shoal.cmd
 printf '%s\r\n' 'set LOCALAPPDATA=D:\files' 'set PATH=D:\my programs\java-runtime\bin;D:\files\Microsoft\WindowsApps' 'shoal down --store attic' >down.cmd
 expect "it is called by its name, also after Java has moved" 'runs here no more' wine cmd /c down.cmd
