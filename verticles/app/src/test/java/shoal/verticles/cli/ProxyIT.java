@@ -143,7 +143,7 @@ final class ProxyIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"http://127.0.0.1:8080", "http://127.0.0.1:8081", "https://127.0.0.1:8443"})
+    @ValueSource(strings = {"http://127.0.0.1:8080", "http://127.0.0.1:8480", "https://127.0.0.1:8443"})
     void aBareProxyPassLetsNobodyInAtAnyPort(String target) throws Exception {
         try (var _ = nginx(text -> text.replaceFirst("proxy_pass[^}]*", "proxy_pass " + target + ";"))) {
             assertNeedsAKeyAndStreams();

@@ -9,8 +9,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,7 @@ import shoal.verticles.environment.LogSettings;
 import shoal.verticles.machine.HomeNetwork;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.ProxyPorts;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingNames;
 import shoal.verticles.machine.Variables;
@@ -370,17 +373,25 @@ final class MachineOptions {
     private int freeApiPort(Profile.Api api, boolean isSaved) {
         boolean isChosen =
                 isSaved || port != null || assignments.stream().anyMatch(each -> each.startsWith("api.port="));
-        for (int next = api.port(); ; next++) {
+        var proxied = new ProxyPorts(environment.defaultStore().machineRoot());
+        Set<Integer> avoided = isChosen ? new HashSet<>() : proxied.all(MachineStore.root(environment, store));
+        if (api.proxyPort() instanceof Integer own) {
+            proxied.note(own);
+            avoided.add(own);
+        }
+        String why = "a proxy may point at it (api.proxyPort)";
+        for (int next = api.port(); next <= Math.min(65_535, api.port() + (isChosen ? 0 : API_PORTS_TRIED)); next++) {
             try {
-                new ServerSocket(next, 1, InetAddress.getByName(api.host())).close();
-                return next;
-            } catch (IOException taken) {
-                if (isChosen || next >= api.port() + API_PORTS_TRIED) {
-                    throw new ProfileException("TCP " + api.host() + ":" + api.port() + " cannot be used: "
-                            + taken.getMessage() + ". Choose another with --port N, 0 for any free one.");
+                if (!avoided.contains(next)) {
+                    new ServerSocket(next, 1, InetAddress.getByName(api.host())).close();
+                    return next;
                 }
+            } catch (IOException taken) {
+                why = String.valueOf(taken.getMessage());
             }
         }
+        throw new ProfileException("TCP " + api.host() + ":" + api.port() + " cannot be used: " + why
+                + ". Choose another with --port N, 0 for any free one.");
     }
 
     private void apply(ProfileReader reader) {
