@@ -129,7 +129,7 @@ class HouseTest {
         may("verticles.group", "bridge.kernel", "bridge.kernel.group", "bridge.kernel.host", "bridge.model");
         may("verticles.group", "bridge.model.arch", "codec.group", "codec.metainfo", "verticles.mesh");
         may("verticles.group", "codec.command");
-        may("verticles.inferencestage", "bridge.kernel.host");
+        may("verticles.inferencestage", "bridge.kernel.host", "bridge.kernel.device");
         may("verticles.coordinator", "codec.group", "codec.member");
         may("codec.group", "codec.pipeline");
         may("bridge.generate", "bridge.kernel.group", "codec.group");
@@ -857,7 +857,7 @@ class HouseTest {
         may("verticles.cli.model", "verticles.api.ollama");
         may("verticles.api.ollama", "verticles.hub");
         may("verticles.cli.model", "verticles.cli.machine", "verticles.membership");
-        may("verticles.cli.swarm", "verticles.cli.machine");
+        may("verticles.cli.swarm", "verticles.cli.machine", "bridge.kernel.ggml");
         may("verticles.cli.common", "bridge.kernel");
         may("verticles.cli.swarm", "verticles.cli.common", "verticles.cli.files", "verticles.cli.model");
         for (String commands : List.of("verticles.cli.files", "verticles.cli.model", "verticles.cli.swarm")) {

@@ -2,6 +2,7 @@ package shoal.verticles.forecast;
 
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
 import shoal.codec.pipeline.MemoryAccount;
 import shoal.verticles.hub.Catalogue;
@@ -11,10 +12,19 @@ import tools.jackson.databind.node.ObjectNode;
  * The model that is recommended to a swarm for one purpose: the ablest that fits, and answers at a bearable speed.
  *
  * @param context the longest request that the machines would hold
+ * @param abler the choice of somebody who would rather wait for a better answer
  */
-public record Pick(String purpose, Catalogue.Candidate model, Forecast forecast, int context) {
+public record Pick(
+        String purpose,
+        Catalogue.Candidate model,
+        Forecast forecast,
+        int context,
+        @Nullable Pick abler) {
     /** In tokens a second: about as fast as people read. */
     private static final double BEARABLE = 5;
+
+    /** A paragraph a minute. */
+    private static final double TOLERABLE = 1.5;
 
     /** On two cores, prompts are read 3.3 to 4.7 times as fast as answers are written. More cores and GPUs read faster still. */
     private static final double READING_OVER_WRITING = 3.5;
@@ -46,14 +56,27 @@ public record Pick(String purpose, Catalogue.Candidate model, Forecast forecast,
                         purpose.title,
                         each,
                         swarm.forecast(ModelNeeds.of(each.entry())),
-                        swarm.longestContext(each.entry())))
+                        swarm.longestContext(each.entry()),
+                        null))
                 .filter(pick -> pick.forecast.fits() && pick.context >= purpose.leastContext)
                 .toList();
+        return ablest(fitting, purpose, BEARABLE)
+                .or(() -> fitting.reversed().stream().findFirst())
+                .map(pick -> new Pick(
+                        pick.purpose,
+                        pick.model,
+                        pick.forecast,
+                        pick.context,
+                        ablest(fitting, purpose, TOLERABLE)
+                                .filter(other -> !other.equals(pick))
+                                .orElse(null)));
+    }
+
+    private static Optional<Pick> ablest(List<Pick> fitting, Purpose purpose, double tokensPerSecond) {
         return fitting.stream()
-                .filter(pick ->
-                        pick.context >= purpose.wantedContext && (pick.writing() == 0 || pick.writing() >= BEARABLE))
-                .findFirst()
-                .or(() -> fitting.reversed().stream().findFirst());
+                .filter(pick -> pick.context >= purpose.wantedContext
+                        && (pick.writing() == 0 || pick.writing() >= tokensPerSecond))
+                .findFirst();
     }
 
     public String name() {
@@ -75,7 +98,11 @@ public record Pick(String purpose, Catalogue.Candidate model, Forecast forecast,
 
     /** For a terminal. */
     public String text() {
-        return purpose + ": " + name() + "\n  " + model.goodFor() + "\n  " + facts();
+        return purpose + ": " + name() + "\n  " + model.goodFor() + "\n  " + facts()
+                + (abler == null
+                        ? ""
+                        : "\n  Slower, but better: " + abler.name() + " ("
+                                + ByteSize.text(abler.model.entry().size()) + ", " + abler.forecast.speed() + ")");
     }
 
     public ObjectNode toJson() {
@@ -85,6 +112,7 @@ public record Pick(String purpose, Catalogue.Candidate model, Forecast forecast,
                 .put("good_for", model.goodFor())
                 .put("longest_context", context)
                 .put("prompt_tokens_per_second", Math.round(READING_OVER_WRITING * writing()))
-                .put("facts", facts());
+                .put("facts", facts())
+                .set("abler", abler == null ? null : abler.toJson());
     }
 }

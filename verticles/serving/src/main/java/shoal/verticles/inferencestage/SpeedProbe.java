@@ -1,9 +1,17 @@
 package shoal.verticles.inferencestage;
 
+import java.io.IOException;
 import java.lang.foreign.Arena;
+import java.lang.management.ManagementFactory;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import shoal.bridge.cpu.SystemUse;
+import shoal.bridge.cpu.Throttle;
+import shoal.bridge.kernel.device.KernelCache;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomLayers;
 import shoal.bridge.model.Stage;
@@ -26,42 +34,117 @@ public final class SpeedProbe {
     /** Other members may ask, and answers wait meanwhile. So a figure is used for this long, and until the node is idle. */
     private static final long VALID_NANOS = 600_000_000_000L;
 
-    private final StageHost host;
-    private final Map<GgmlType, Measured> known = new EnumMap<>(GgmlType.class);
+    /** So much of a core may go to other programs, beyond the cores that do not compute, while the machine counts as free. */
+    private static final double STRAY_CORES = 0.3;
 
-    private record Measured(long bytesPerSecond, long atNanos) {}
+    /** Of one thread's speed, what each further thread adds in an estimate. Memory seldom feeds more than the given multiple. */
+    private static final double GAIN_OF_THREAD = 0.6;
+
+    private static final double MOST_GAIN = 3;
+
+    private final StageHost host;
+    private final KernelCache cache = KernelCache.ofUser();
+    private final Map<GgmlType, Looked> looks = new EnumMap<>(GgmlType.class);
+
+    private boolean isCold = true;
+
+    /** The last figure that this process has measured or taken over, for an account without a cache. */
+    private record Looked(FreeSpeed speed, long atNanos) {}
 
     public SpeedProbe(StageHost host) {
         this.host = host;
     }
 
-    /** The bytes of weights that one answer passes in a second. Other load only lowers that, so the best figure stays. */
+    /** The bytes of weights that one answer passes in a second, while no other program has the processor. */
     public long bytesPerSecond(GgmlType type) {
-        Measured last = known.get(type);
-        if (last == null || System.nanoTime() - last.atNanos > VALID_NANOS && host.isIdle()) {
-            last = new Measured(Math.max(measure(type), last == null ? 1 : last.bytesPerSecond), System.nanoTime());
-            known.put(type, last);
+        String key = KernelCache.key(
+                        host.kernelsName(),
+                        type.name(),
+                        host.threads() + " of " + Runtime.getRuntime().availableProcessors(),
+                        String.valueOf(probeBytes()))
+                + ".speed";
+        Looked last = looks.get(type);
+        FreeSpeed known = FreeSpeed.read(cache, key, Instant.now());
+        if (known == null && last != null) {
+            known = last.speed;
         }
-        return last.bytesPerSecond;
+        if (known == null
+                || (last == null
+                        ? known.isEstimate()
+                        : System.nanoTime() - last.atNanos > VALID_NANOS && host.isIdle())) {
+            known = measure(type).after(known);
+            known.write(cache, key);
+            looks.put(type, new Looked(known, System.nanoTime()));
+        }
+        looks.putIfAbsent(type, new Looked(known, System.nanoTime()));
+        return known.bytesPerSecond();
     }
 
-    private long measure(GgmlType type) {
+    private long probeBytes() {
+        return Math.min(MOST_BYTES, host.memoryBytes() / 4);
+    }
+
+    private FreeSpeed measure(GgmlType type) {
         FileType pure = Stream.of(FileType.values())
                 .filter(each -> each.most() == type)
                 .findFirst()
                 .orElse(FileType.Q8_0);
         try (Arena arena = Arena.ofShared()) {
-            var layers = new RandomLayers(pure, Math.min(MOST_BYTES, host.memoryBytes() / 4), arena);
+            var layers = new RandomLayers(pure, probeBytes(), arena);
             try (Stage stage = Architectures.open(layers, layers.range(), StageSettings.of(host.kernels()))) {
                 if (stage.compiled().isDisplaced()) {
-                    return host.speedMeter().triedSpeed();
+                    return new FreeSpeed(Math.max(1, host.speedMeter().triedSpeed()), true, Instant.now());
                 }
+                double bytes = 1e9 * LayerWeights.tokenBytes(layers.header(), layers.range());
+                long began = System.nanoTime();
+                long othersBefore = othersNanos();
                 long nanos = Long.MAX_VALUE;
-                for (int round = known.isEmpty() && !host.hasStages() ? COLD_ROUNDS : 1; round > 0; round--) {
+                for (int round = isCold && !host.hasStages() ? COLD_ROUNDS : 1; round > 0; round--) {
                     nanos = Math.min(nanos, StageSpeed.tokenNanos(stage, BUDGET_NANOS, MOST_TOKENS));
                 }
-                return Math.round(1e9 * LayerWeights.tokenBytes(layers.header(), layers.range()) / nanos);
+                isCold = false;
+                double others = (double) (othersNanos() - othersBefore) / (System.nanoTime() - began);
+                boolean isFree = Throttle.threads(host.threads() + 1) > host.threads()
+                        && others < Runtime.getRuntime().availableProcessors() - host.threads() + STRAY_CORES;
+                // A device's name has a colon. Its speed hardly depends on the processor.
+                if (isFree || host.kernelsName().contains(":")) {
+                    return new FreeSpeed(Math.round(bytes / nanos), false, Instant.now());
+                }
+                double gain = Math.min(MOST_GAIN, 1 + GAIN_OF_THREAD * (host.threads() - 1));
+                return new FreeSpeed(
+                        Math.round(bytes / Math.min(nanos, loneThreadNanos(stage) / gain)), true, Instant.now());
             }
         }
+    }
+
+    /** The processor time of all other programs since some instant; 0 where the system does not tell. */
+    private static long othersNanos() {
+        try {
+            return SystemUse.here().read().busyNanos()
+                    - ProcessHandle.current()
+                            .info()
+                            .totalCpuDuration()
+                            .orElse(Duration.ZERO)
+                            .toNanos();
+        } catch (IOException untold) {
+            return 0;
+        }
+    }
+
+    /** The processor time of a token on one thread, which other programs do not lengthen. Several threads would count their waits. */
+    private static long loneThreadNanos(Stage stage) {
+        return CompletableFuture.supplyAsync(
+                        () -> {
+                            var one = new Throttle.Limit();
+                            one.set(1);
+                            one.adopt();
+                            return StageSpeed.tokenNanos(
+                                    stage,
+                                    BUDGET_NANOS,
+                                    MOST_TOKENS,
+                                    ManagementFactory.getThreadMXBean()::getCurrentThreadCpuTime);
+                        },
+                        Thread.ofPlatform().name("speed of one thread")::start)
+                .join();
     }
 }

@@ -2,6 +2,7 @@ package shoal.verticles.inferencestage;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.function.LongSupplier;
 import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
@@ -22,6 +23,11 @@ final class StageSpeed {
     }
 
     static long tokenNanos(Stage stage, long budgetNanos, int mostTokens) {
+        return tokenNanos(stage, budgetNanos, mostTokens, System::nanoTime);
+    }
+
+    /** @param clock in nanoseconds. Windows counts a thread's time in steps that are longer than a token, so it may stand still */
+    static long tokenNanos(Stage stage, long budgetNanos, int mostTokens, LongSupplier clock) {
         long best = Long.MAX_VALUE;
         long until = System.nanoTime() + budgetNanos;
         int tokens = Math.min(mostTokens, stage.contextLength());
@@ -36,8 +42,10 @@ final class StageSpeed {
                         ? Batch.ofTokens(sequence, start, new int[] {token}, Batch.Wanted.LAST)
                         : Batch.ofActivations(sequence, start, 1, input, Batch.Wanted.LAST);
                 long began = System.nanoTime();
+                long before = clock.getAsLong();
                 DryRun.of(() -> stage.run(batch, output));
-                best = Math.min(best, System.nanoTime() - began);
+                long counted = clock.getAsLong() - before;
+                best = Math.min(best, counted > 0 ? counted : System.nanoTime() - began);
             }
         }
         return best;

@@ -104,6 +104,17 @@ class ForecastTest {
                         .toList());
     }
 
+    @ParameterizedTest
+    @CsvSource({"400, ''", "5, Slower"})
+    void aSlowSwarmIsAlsoToldOfABetterModel(long speed, String expected) {
+        Map<GgmlType, Long> speeds =
+                Stream.of(GgmlType.values()).collect(Collectors.toMap(type -> type, _ -> speed * GB));
+        var pc = new Capacity("pc", "a", 100 * GB, 4, 4, speeds, 0, Offloading.NONE);
+        String text =
+                Pick.of(new SwarmCapacity(List.of(pc), List.of())).getFirst().text();
+        assertEquals(expected, text.replaceAll("(?s).*(Slower).*|.*", "$1"), text);
+    }
+
     @Test
     void everyAgentTakesThePickForCode() {
         var picked = new HashSet<String>();
