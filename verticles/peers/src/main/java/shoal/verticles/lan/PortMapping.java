@@ -107,9 +107,7 @@ public final class PortMapping implements AutoCloseable {
             }
         }
         throw new IOException("the router " + gateway.router().getHostAddress()
-                + (isAnswered
-                        ? " opens no port (" + String.join("; ", reasons) + ")"
-                        : " answers neither PCP, NAT-PMP nor UPnP"));
+                + (isAnswered ? " opens no port (" + String.join("; ", reasons) + ")" : " opens no ports on request"));
     }
 
     private static Held map(Gateway gateway, MappingProtocol protocol, int wanted, Deadline deadline)

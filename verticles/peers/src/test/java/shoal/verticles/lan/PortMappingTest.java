@@ -86,7 +86,7 @@ class PortMappingTest {
     void silenceIsNamed() throws IOException {
         try (var router = new LoopbackRouter("")) {
             assertEquals(
-                    "the router 127.0.0.1 answers neither PCP, NAT-PMP nor UPnP",
+                    "the router 127.0.0.1 opens no ports on request",
                     assertThrows(
                                     IOException.class,
                                     () -> PortMapping.open(router::gateway, 7000, Duration.ofMillis(100)))

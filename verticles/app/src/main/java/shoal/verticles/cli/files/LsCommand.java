@@ -15,6 +15,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.LibraryModel;
 import shoal.verticles.hub.ModelLibraries;
@@ -84,6 +86,25 @@ public final class LsCommand implements Callable<Integer> {
             environment.println(JsonMapper.shared().writeValueAsString(all));
             return CommandLine.ExitCode.OK;
         }
+        if (TerminalSize.isTerminal(environment)) {
+            environment.println(StoreText.of(items, fromWeb, own, catalog.root(), TerminalSize.now(environment)));
+        } else {
+            printForScripts(items, fromWeb, own, catalog);
+        }
+        boolean isOfMachine = Files.exists(catalog.root().resolve("swarm.json")); // Then those below are its roles'.
+        for (Path below : isOfMachine ? List.<Path>of() : catalog.storesBelow()) {
+            Terminal.printWrapped(environment, "another store lies below: shoal ls --store " + below);
+        }
+        if (withOthers && TerminalSize.isTerminal(environment)) {
+            environment.println("\n" + StoreText.ofOthers(others, TerminalSize.now(environment)));
+        } else if (withOthers) {
+            print(others);
+        }
+        return CommandLine.ExitCode.OK;
+    }
+
+    private void printForScripts(
+            List<StoreCatalog.Item> items, List<WebPart.Left> fromWeb, long own, StoreCatalog catalog) {
         for (StoreCatalog.Item item : items) {
             environment
                     .out()
@@ -131,14 +152,6 @@ public final class LsCommand implements Callable<Integer> {
                         own,
                         catalog.root(),
                         catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
-        boolean isOfMachine = Files.exists(catalog.root().resolve("swarm.json")); // Then those below are its roles'.
-        for (Path below : isOfMachine ? List.<Path>of() : catalog.storesBelow()) {
-            environment.println("another store lies below: shoal ls --store " + below);
-        }
-        if (withOthers) {
-            print(others);
-        }
-        return CommandLine.ExitCode.OK;
     }
 
     private void print(List<LibraryModel> models) {

@@ -9,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.models.ModelEntry;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.environment.Environment;
@@ -95,6 +96,14 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
 
     public boolean computes() {
         return book.right().includes(Right.COMPUTE);
+    }
+
+    /** Known also while nothing runs. */
+    public List<String> modelNames() {
+        return book.models().list().listed().stream()
+                .map(ModelEntry::name)
+                .sorted()
+                .toList();
     }
 
     public String swarmName() {

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -29,6 +30,8 @@ import tools.jackson.databind.node.ObjectNode;
 /** The swarm's models, through the HTTP API of the machine that runs here. */
 public record SwarmModels(
         Environment environment, SwarmPage page, @Nullable MachineStore machine) {
+    private static final int MOST_NAMED = 6;
+
     /** For a swarm that is known by its address alone. */
     public SwarmModels(Environment environment, SwarmPage page) {
         this(environment, page, null);
@@ -120,8 +123,8 @@ public record SwarmModels(
                 + name.candidates(rows).stream()
                         .findFirst()
                         .map(near -> " Did you mean " + near.name() + "?")
-                        .orElseGet(() -> Suggestion.of(
-                                typed, rows.stream().map(Row::name).toList())));
+                        .orElseGet(() ->
+                                suggestion(typed, rows.stream().map(Row::name).toList())));
     }
 
     /** Pulls a model unless the swarm has it, and returns the name that it is listed under. A file may have changed, so it is pulled each time. */
@@ -157,14 +160,48 @@ public record SwarmModels(
                 && !ModelResolver.isPath(typed, environment::path)
                 && Catalogue.find(typed) == null
                 && find(typed).isEmpty();
-        String suggestion = mayBeMisspelt ? Suggestion.of(typed, names()) : "";
         try {
             return pull(typed, false);
         } catch (IOException failure) {
-            throw suggestion.isEmpty()
-                    ? failure
-                    : new IOException(suggestion.strip() + " " + failure.getMessage(), failure);
+            List<String> own = mayBeMisspelt
+                    ? rows().stream()
+                            .filter(row -> !row.json.path("state").asString().equals("failed"))
+                            .map(Row::name)
+                            .toList()
+                    : List.of();
+            if (own.isEmpty()) {
+                throw failure;
+            }
+            String near = suggestion(typed, own);
+            throw new IOException(
+                    near.isEmpty()
+                            ? "you have " + some(own) + ". " + failure.getMessage()
+                            : "the swarm has no model " + typed + "." + near
+                                    + " shoal list shows its models, and shoal search finds more.",
+                    failure);
         }
+    }
+
+    /** As {@link Suggestion#of}, and also for a part of a name, or a mistyped beginning. */
+    static String suggestion(String typed, List<String> names) {
+        String whole = Suggestion.of(typed, names);
+        String part = typed.toLowerCase(Locale.ROOT);
+        List<String> near = names.stream()
+                .filter(name -> name.toLowerCase(Locale.ROOT).contains(part)
+                        || !Suggestion.of(
+                                        typed,
+                                        List.of(ModelName.withoutFolders(name).replaceFirst("(?<=\\pL)\\PL.*", "")))
+                                .isEmpty())
+                .sorted()
+                .limit(3)
+                .toList();
+        return !whole.isEmpty() || near.isEmpty() ? whole : " Did you mean " + String.join(" or ", near) + "?";
+    }
+
+    /** The first few names, and a count of the others. */
+    public static String some(List<String> names) {
+        return String.join(", ", names.subList(0, Math.min(MOST_NAMED, names.size())))
+                + (names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more (shoal list)" : "");
     }
 
     /** Shows the progress, and returns the model's entry. @param json whether the progress goes to standard output, as Ollama's lines before that of success */

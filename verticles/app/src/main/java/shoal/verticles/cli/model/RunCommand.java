@@ -14,8 +14,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.api.ollama.OllamaDefaults;
+import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.GpuOffer;
 import shoal.verticles.cli.machine.MachineStore;
@@ -39,7 +41,8 @@ public final class RunCommand implements Callable<Integer> {
             index = "0",
             arity = "0..1",
             paramLabel = "MODEL",
-            description = "A name from shoal list, or what shoal pull takes. Without one, three are recommended.")
+            description =
+                    "A name from shoal list, or what shoal pull takes. Without one, yours are named, and three recommended.")
     private String model = "";
 
     @Parameters(
@@ -126,11 +129,21 @@ public final class RunCommand implements Callable<Integer> {
     }
 
     private int recommend() throws IOException {
+        List<String> own = store.findIfAny().map(MachineStore::modelNames).orElse(List.of());
+        if (!own.isEmpty()) {
+            environment.println(
+                    TerminalSize.now(environment).wrap("You have: ", ErrorLine.printable(SwarmModels.some(own)))
+                            + "\n");
+        }
         List<Pick> picks = Pick.of(Capacities.survey(environment, store, Pick.needs()));
         picks.forEach(pick -> environment.println(pick.text() + "\n"));
         environment.note("Name a model: shoal run "
-                + (picks.isEmpty() ? "MODEL" : picks.getFirst().name())
-                + "\nshoal list shows those that you have, and shoal search finds others.");
+                + Stream.concat(
+                                own.stream().map(ErrorLine::printable),
+                                picks.stream().map(Pick::name))
+                        .findFirst()
+                        .orElse("MODEL")
+                + "\nOne that you lack is downloaded first. shoal search finds more.");
         return CommandLine.ExitCode.USAGE;
     }
 

@@ -27,6 +27,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.bridge.gpu.GgmlProvider;
 import shoal.bridge.hash.BlockHashers;
+import shoal.bridge.internal.kernel.ggml.GpuHardware;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.KernelChoice;
@@ -173,7 +174,9 @@ public final class DoctorCommand implements Callable<Integer> {
         Profile profile = reader.read();
         java();
         kernels();
+        int beforeGpus = findings.size();
         devices(profile.compute().threadCount());
+        List<Finding> ofGpus = List.copyOf(findings.subList(beforeGpus, findings.size()));
         hashing();
         quic();
         cores();
@@ -202,7 +205,7 @@ public final class DoctorCommand implements Callable<Integer> {
         if (json) {
             environment.println(JsonMapper.shared().writeValueAsString(report(runs)));
         } else {
-            print();
+            print(ofGpus);
             environment.println(runs ? "A node can run here." : "A node cannot run here yet: mend what is missing.");
         }
         if (reportFile != null) {
@@ -597,7 +600,7 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     /** What fits comes first, then what needs the user, and then what is in order. */
-    private void print() {
+    private void print(List<Finding> ofGpus) {
         TerminalSize size = TerminalSize.now(environment);
         findings.stream()
                 .filter(finding -> finding.what().equals(MODELS))
@@ -612,8 +615,21 @@ public final class DoctorCommand implements Callable<Integer> {
                 Verdict.OK,
                 routine.stream().map(Finding::what).collect(Collectors.joining(", ")) + " (--json has the details)",
                 null);
-        Stream.concat(findings.stream(), routine.isEmpty() ? Stream.empty() : Stream.of(folded))
-                .filter(finding -> !finding.what().equals(MODELS) && !routine.contains(finding))
+        // Without a GPU, its libraries are not missed.
+        List<Finding> needless = TerminalSize.isTerminal(environment)
+                        && devices.isEmpty()
+                        && GpuHardware.find(environment.variables()).isEmpty()
+                ? ofGpus
+                : List.of();
+        Stream.of(
+                        findings,
+                        needless.isEmpty()
+                                ? List.<Finding>of()
+                                : List.of(new Finding("GPU", Verdict.OK, "none found, so the CPU computes", null)),
+                        routine.isEmpty() ? List.<Finding>of() : List.of(folded))
+                .flatMap(List::stream)
+                .filter(finding ->
+                        !finding.what().equals(MODELS) && !routine.contains(finding) && !needless.contains(finding))
                 .sorted(Comparator.comparing(Finding::verdict).reversed())
                 .forEach(finding -> environment.println(size.wrap(
                         String.format(

@@ -110,7 +110,7 @@ final class OwnerConsole implements AutoCloseable {
                             : owner.arriving().isEmpty() ? "still starting" : "the model arrives");
         }
         out.show("asking the router");
-        tellReach(ErrorLine.printable(owner.router())); // The invitation names the port that it opens.
+        String router = ErrorLine.printable(owner.router()); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
         Reply.Pages pages = view.await(view.pages());
@@ -120,6 +120,7 @@ final class OwnerConsole implements AutoCloseable {
             out.println("phones        shoal people add NAME makes a link to scan");
         }
         out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
+        tellReach(router);
         if (invites) {
             InvitationText.printFirst(
                     environment,
@@ -173,7 +174,7 @@ final class OwnerConsole implements AutoCloseable {
             }
         } else if (charter.relays().isEmpty()) {
             out.println("Only this network can join" + (router.isEmpty() ? "" : " (" + router + ")")
-                    + ". For other homes add --relay HOST, any shoal rendezvous that all can reach.");
+                    + ". For other homes, see --relay in shoal up --help.");
         }
     }
 
