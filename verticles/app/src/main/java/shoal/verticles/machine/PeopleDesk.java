@@ -32,6 +32,7 @@ public record PeopleDesk(CommandBus bus, PeopleBook book) {
                                 order.key() ? given.secret() : null,
                                 order.key() ? null : entrance.plain() + JOIN + given.secret(),
                                 entrance.plain(),
+                                entrance.lasting(),
                                 entrance.secure(),
                                 entrance.fingerprint(),
                                 entrance.whyLocal() != null,

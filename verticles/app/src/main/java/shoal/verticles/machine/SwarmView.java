@@ -58,13 +58,14 @@ public final class SwarmView {
     /** Where the page is served. Any thread may call it. */
     public Future<Reply.Pages> pages() {
         return page == null
-                ? Future.succeededFuture(new Reply.Pages(null, null, null, null))
+                ? Future.succeededFuture(new Reply.Pages(null, null, null, null, null))
                 : onLoop(() -> bus.ask(Addresses.ENTRANCE, false)).map(entrance -> {
                     boolean isOpen = entrance.whyLocal() == null;
                     boolean isShut = !isOpen && book.people().isOpen();
                     return new Reply.Pages(
                             api.isLoopback() ? page : entrance.plain(),
                             isOpen ? entrance.plain() : null,
+                            entrance.lasting(),
                             entrance.secure(),
                             entrance.trouble() == null && isShut ? entrance.whyLocal() : entrance.trouble());
                 });

@@ -1153,6 +1153,7 @@ public sealed interface Local {
      *
      * @param plain its origin in the local network, or on loopback
      * @param whyLocal why that is on loopback, in sentences with the remedy; null if it is not
+     * @param lasting the plain origin under the swarm's name, which outlives each machine and its address; null if none answers for it
      * @param secure the origin with HTTPS
      * @param fingerprint of the authority that a device must install for it; null if none is needed
      * @param trouble what does not work as it should, in sentences with the remedy
@@ -1160,6 +1161,7 @@ public sealed interface Local {
     record Entrance(
             String plain,
             @Nullable String whyLocal,
+            @Nullable String lasting,
             @Nullable String secure,
             @Nullable String fingerprint,
             @Nullable String trouble) {}

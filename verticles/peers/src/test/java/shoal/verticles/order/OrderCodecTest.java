@@ -81,7 +81,7 @@ class OrderCodecTest {
                         new Reply.Roster("", false, "", List.of(member)),
                         false,
                         List.of(),
-                        new Reply.Pages(null, null, null, null),
+                        new Reply.Pages(null, null, null, null, null),
                         List.of(),
                         List.of()),
                 OrderCodec.readReply(new Order.Status(), new Frame.Order("{\"members\":[{\"name\":\"a\"}]}")));

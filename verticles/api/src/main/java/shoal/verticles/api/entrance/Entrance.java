@@ -49,7 +49,7 @@ public final class Entrance implements OwnOrigins {
     private final @Nullable Machine machine;
     private final ArrayDeque<Promise<Local.Entrance>> askers = new ArrayDeque<>();
     private volatile SwarmOrigins known = new SwarmOrigins(
-            new Local.Entrance("", null, null, null, null), PageCard.CLOSED, Map.of(), null, null, null);
+            new Local.Entrance("", null, null, null, null, null), PageCard.CLOSED, Map.of(), null, null, null);
 
     @SuppressWarnings("NullAway.Init")
     private Listeners listeners;

@@ -10,6 +10,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.people.People;
+import shoal.codec.people.Secrets;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.Access;
 import shoal.verticles.api.http.ApiException;
@@ -20,7 +22,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.membership.PeopleBook;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Tells a device where HTTPS is and which authority it needs, and a page where else it can ask. */
+/** Tells a device the swarm's addresses and which authority it needs, and a page where else it can ask. */
 record EntranceRoutes(
         CommandBus bus,
         Profile.Api api,
@@ -37,6 +39,7 @@ record EntranceRoutes(
         request.response().putHeader("Cache-Control", "no-store");
         boolean offers = !new Access(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
         ObjectNode json = Replies.object()
+                .put("lasting", offers ? now.lasting() : null)
                 .put("secure", offers ? now.secure() : null)
                 .put("fingerprint", offers ? now.fingerprint() : null);
         if (people != null
@@ -44,7 +47,26 @@ record EntranceRoutes(
                 && hash.matches("[0-9a-f]{64}")) {
             json.put("link_is_open", people.all().isOpenLink(Hash256.parse(hash), people.nowSeconds()));
         }
+        if (people != null
+                && request.request().getParam("challenge") instanceof String challenge
+                && challenge.matches("[0-9a-f]{24}")) {
+            proofs(people.all(), challenge).forEach(json.putArray("proofs")::add);
+        }
         Replies.write(request, 200, json);
+    }
+
+    /**
+     * Shows a device that this machine has the hash of its ticket or key, before the device stores anything under a name that anybody could
+     * answer for. Neither side gives that hash away.
+     *
+     * @param challenge the last 8 digits of that hash, and 16 random ones
+     */
+    static Stream<String> proofs(People all, String challenge) {
+        return all.devices().values().stream()
+                .map(device -> device.hash().toHex())
+                .filter(hash -> hash.endsWith(challenge.substring(0, 8)))
+                .map(hash -> Secrets.hash(challenge.substring(8) + hash.substring(0, 32))
+                        .toHex());
     }
 
     /** By this type iOS offers to install it. */
@@ -83,7 +105,14 @@ record EntranceRoutes(
             ObjectNode json = Replies.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);
             now.origins(http.isSSL(), _ -> true).distinct().forEach(json.putArray("members")::add);
-            now.origins(false, _ -> true).distinct().forEach(json.putArray("plain")::add);
+            Stream.of(
+                            now.origins(false, _ -> true),
+                            Stream.ofNullable(now.entrance().lasting()),
+                            Stream.ofNullable(http.getParam("from"))
+                                    .filter(from -> from.startsWith("http://") && now.hasOrigin(from)))
+                    .flatMap(each -> each)
+                    .distinct()
+                    .forEach(json.putArray("plain")::add);
             Replies.write(request, 200, json);
         });
     }

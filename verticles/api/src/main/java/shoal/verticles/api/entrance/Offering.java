@@ -1,6 +1,7 @@
 package shoal.verticles.api.entrance;
 
 import java.net.InetAddress;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
@@ -58,7 +59,8 @@ record Offering(
                         && lan.address() instanceof InetAddress address
                 ? new NameResponder.Names(
                         address,
-                        own.number(),
+                        // One at which the swarm's plain address would fail lets all others answer first.
+                        own.number() + (own.port() == sharedPort(own) ? 0 : SwarmNames.NUMBERED),
                         own.hasOwnName() ? names.numbered(own.number()) : null,
                         own.hasSharedName() ? names.shared() : null)
                 : null;
@@ -85,6 +87,9 @@ record Offering(
                     ? Listeners.origin(true, names.shared(), PageCard.SHARED_PORT)
                     : own.origins(true, names).findFirst().orElse(null);
         }
+        String lasting = names != null && isOpen && sharedPort(own) > 0
+                ? Listeners.origin(false, names.shared(), sharedPort(own))
+                : null;
         String troubles = Stream.concat(
                         listeners.troubles().stream(), Stream.of(facts.namedTrouble(), trouble, whyNoName(own)))
                 .filter(Objects::nonNull)
@@ -93,6 +98,7 @@ record Offering(
                 new Local.Entrance(
                         Listeners.origin(false, isOpen ? lan.host() : api.hostHere(), port),
                         isOpen ? null : Objects.requireNonNullElse(lan.whyNot(), troubles),
+                        lasting,
                         secure,
                         secure != null && own.named().isEmpty() ? held.fingerprint() : null,
                         troubles.isEmpty() ? null : troubles),
@@ -103,7 +109,23 @@ record Offering(
                 held.root());
     }
 
+    /** The plain port in the swarm's address: that of the first machine that answers for its name, or 0. */
+    private int sharedPort(PageCard own) {
+        return Stream.concat(
+                        Stream.of(own),
+                        Stream.ofNullable(facts.people()).flatMap(people -> people.cards().values().stream()))
+                .filter(card -> card.hasSharedName() && card.port() > 0)
+                .min(Comparator.comparingInt(PageCard::number))
+                .map(PageCard::port)
+                .orElse(0);
+    }
+
     private @Nullable String whyNoName(PageCard own) {
+        if (own.hasSharedName() && own.port() > 0 && own.port() != sharedPort(own)) {
+            return "This machine's page has port " + own.port() + " and the swarm's address has " + sharedPort(own)
+                    + ", so without encryption that address does not reach this machine. Give both one port: shoal config set api.port "
+                    + sharedPort(own) + ", and restart Shoal.";
+        }
         if (own.securePort() > 0 && !own.hasSharedName() && api.httpsPort() == PageCard.SHARED_PORT) {
             return "TCP port " + PageCard.SHARED_PORT + " is taken, so this machine serves HTTPS on " + own.securePort()
                     + " and does not answer for the swarm's name. Free that port, and restart Shoal.";

@@ -58,10 +58,9 @@ record PageCard(String address, int port, int number, int securePort, String nam
     }
 
     Stream<String> origins(boolean secure, SwarmNames names) {
-        if (!secure) {
-            return port > 0 ? Stream.of(Listeners.origin(false, address, port)) : Stream.empty();
-        }
-        return Stream.of(hasOwnName() ? Listeners.origin(true, names.numbered(number), securePort) : "", named)
-                .filter(origin -> !origin.isEmpty());
+        int served = secure ? securePort : port;
+        String byName = hasOwnName() && served > 0 ? Listeners.origin(secure, names.numbered(number), served) : "";
+        String byAddress = port > 0 ? Listeners.origin(false, address, port) : "";
+        return (secure ? Stream.of(byName, named) : Stream.of(byAddress, byName)).filter(origin -> !origin.isEmpty());
     }
 }

@@ -1,8 +1,11 @@
 package shoal.verticles.api.entrance;
 
+import java.net.InetAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
@@ -26,6 +29,8 @@ record SwarmOrigins(
         @Nullable KeyedChain named,
         @Nullable String root)
         implements OwnOrigins {
+    private static final Pattern ORIGIN = Pattern.compile("(https?)://(.*?)(?::\\d+)?");
+    private static final Pattern IPV4 = Pattern.compile("(?:(?:25[0-5]|(?:2[0-4]|1\\d|[1-9])?\\d)(?:\\.(?!$)|$)){4}");
 
     @Override
     public boolean hasHost(String host) {
@@ -38,12 +43,33 @@ record SwarmOrigins(
 
     @Override
     public boolean hasOrigin(String origin) {
-        String host = origin.replaceFirst("^https://(.*?)(:\\d+)?$", "$1");
-        return names != null
-                && (origin.startsWith("https://") && (names.all().contains(host) || named != null && named.covers(host))
-                        || Stream.of(false, true)
-                                .flatMap(secure -> origins(secure, _ -> true))
-                                .anyMatch(origin::equals));
+        Matcher parts = ORIGIN.matcher(origin);
+        if (names == null || !parts.matches()) {
+            return false;
+        }
+        String host = parts.group(2);
+        boolean isListed = Stream.of(false, true)
+                .flatMap(secure -> origins(secure, _ -> true))
+                .anyMatch(origin::equals);
+        if (parts.group(1).equals("https")) {
+            return isListed || names.all().contains(host) || named != null && named.covers(host);
+        }
+        return isListed
+                || (names.all().contains(host) || mayBeFormerAddress(host))
+                        && cards().anyMatch(card ->
+                                card.port() > 0 && origin.equals(Listeners.origin(false, host, card.port())));
+    }
+
+    /**
+     * An open page keeps the address that its machine had, which no machine need remember after a restart. Trusting all of a home's addresses
+     * gives nothing away, since such a page must show a person's key.
+     */
+    private static boolean mayBeFormerAddress(String host) {
+        return IPV4.matcher(host).matches() && InetAddress.ofLiteral(host).isSiteLocalAddress();
+    }
+
+    private Stream<PageCard> cards() {
+        return Stream.concat(Stream.of(own), others.values().stream());
     }
 
     /** This machine's first. */
@@ -63,9 +89,9 @@ record SwarmOrigins(
         return Stream.of(
                         Stream.ofNullable(names)
                                 .flatMap(all -> all.all().stream())
-                                .map(name -> "https://" + name + ":*"),
+                                .flatMap(name -> Stream.of("https://" + name + ":*", "http://" + name + ":*")),
                         origins(false, _ -> true).filter(origin -> !origin.contains("[")),
-                        Stream.concat(Stream.of(own), others.values().stream()).map(PageCard::named))
+                        cards().map(PageCard::named))
                 .flatMap(each -> each)
                 .filter(source -> !source.isEmpty())
                 .distinct()

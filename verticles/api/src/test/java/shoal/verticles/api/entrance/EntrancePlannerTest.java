@@ -2,12 +2,16 @@ package shoal.verticles.api.entrance;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Clock;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.NodeId;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.SwarmCertificates;
@@ -68,6 +72,34 @@ final class EntrancePlannerTest {
                 List.of(), feed(new EntranceInput.Heard(asked.ticket())), "a late answer must not end another step");
         var settled = (EntranceEffect.Settled) feed(UNCERTIFIED, OPEN).getLast();
         assertEquals("http://192.168.1.5:8080", settled.entrance().plain());
+    }
+
+    @Test
+    void theSwarmsPlainAddressHasTheFirstMachinesPortAndAnotherPortAnswersLast(@TempDir Path directory)
+            throws IOException {
+        people = new EntranceFacts.WithPeople(
+                SwarmNames.of(OWNER), 2, Map.of(OWNER, new PageCard("192.168.1.4", 8080, 1, 8443, "", null)), null);
+        SwarmCertificates.Held held = new SwarmCertificates(directory, people.names(), Clock.systemUTC()).tend(true, 1);
+        for (int port : List.of(8080, 8081)) {
+            var open = Map.of(
+                    new Listeners.Place(LAN.host(), port, false),
+                    port,
+                    new Listeners.Place(LAN.host(), 8443, true),
+                    8443);
+            var offering = new Offering(
+                    new ProfileReader().read().api(),
+                    port,
+                    new EntranceFacts(people, null, null),
+                    LAN,
+                    held,
+                    new EntranceInput.Listening(open, List.of()));
+            SwarmOrigins origins = offering.origins(null);
+            assertEquals("http://shoal-111111.local:8080", origins.entrance().lasting());
+            assertEquals(
+                    port == 8080 ? 2 : 2 + SwarmNames.NUMBERED,
+                    offering.names(origins).number());
+            assertEquals(port == 8080, origins.entrance().trouble() == null);
+        }
     }
 
     @Test

@@ -237,7 +237,7 @@ final class EntranceTest {
         var near = new PageCard("192.168.7.3", 8080, 2, 8444, "", null);
         var far = new PageCard("192.168.7.4", 8080, 3, 8443, "https://llm.example", null).fromAfar();
         var known = new SwarmOrigins(
-                new Local.Entrance("", null, null, null, null),
+                new Local.Entrance("", null, null, null, null, null),
                 new PageCard("192.168.7.2", 8080, 1, 8443, "", null),
                 Map.of(Identity.create().nodeId(), near, Identity.create().nodeId(), far),
                 names,
@@ -260,9 +260,13 @@ final class EntranceTest {
         for (String row : List.of(
                 "192.168.7.2 http://192.168.7.3:8080 true",
                 "shoal-12ab34-1.local https://shoal-12ab34.local:8443 true",
-                "192.168.7.2 http://192.168.7.4:8080 false",
+                "192.168.7.2 http://192.168.7.99:8080 true",
+                "192.168.7.2 http://203.0.113.4:8080 false",
+                "192.168.7.2 http://192.168.7.999:8080 false",
+                "192.168.7.2 http://192.168.7.4.example.org:8080 false",
+                "192.168.7.2 http://shoal-999999.local:8080 false",
                 "192.168.7.2 http://192.168.7.3:3000 false",
-                "192.168.7.2 http://shoal-12ab34.local:8080 false",
+                "192.168.7.2 http://shoal-12ab34.local:8080 true",
                 "localhost http://192.168.7.3:8080 false")) {
             String[] parts = row.split(" ");
             try (var client = new Socket("127.0.0.1", server.actualPort())) {

@@ -34,18 +34,17 @@ final class PeopleText {
         TerminalSize size = TerminalSize.now(environment);
         PrintStream notes = TerminalSize.isTerminal(environment) ? environment.out() : environment.err();
         String name = added.person().name();
-        String page = added.page();
         boolean isLocal = added.localOnly();
         notes.println(size.wrap(rights(added.person())
                 + (isLocal ? "" : " The page is open in this network, to holders of keys only.")));
-        if (added.securePage() != null) {
-            notes.println("  encrypted      " + added.securePage());
-        }
-        notes.println("  not encrypted  " + page);
         if (added.key() != null) {
-            notes.println(size.wrap("This key is shown only once. OpenAI's clients want /v1 behind the address."));
+            notes.println(size.wrap("\n" + forPrograms(added) + "\n\nThis key is shown only once:"));
             environment.println(added.key());
         } else {
+            if (added.securePage() != null) {
+                notes.println("  encrypted      " + added.securePage());
+            }
+            notes.println("  not encrypted  " + Objects.requireNonNullElse(added.lastingPage(), added.page()));
             String link = Objects.requireNonNull(added.link());
             boolean draws = TerminalSize.isTerminal(environment) && !isLocal;
             if (draws) {
@@ -64,6 +63,32 @@ final class PeopleText {
         if (added.trouble() != null) {
             notes.println(size.wrap(added.trouble()));
         }
+    }
+
+    /** One base URL, and then what to do where it fails or is not safe enough. */
+    static String forPrograms(Reply.AddedPerson added) {
+        String secure = added.securePage();
+        // Without a fingerprint the certificate is one that programs trust already.
+        String base = secure != null && added.fingerprint() == null
+                ? secure
+                : Objects.requireNonNullElse(added.lastingPage(), added.page());
+        var lines = new ArrayList<>(List.of("Base URL  " + base + "/v1"));
+        if (base.equals(added.lastingPage())) {
+            lines.add("It goes on working when a machine is off or gets a new address.");
+        }
+        lines.add("Anthropic's and Ollama's clients take it without /v1.");
+        if (!base.equals(added.page()) && !added.localOnly()) {
+            lines.add("\nWhere that name is not found, as in a container, take this machine's address:");
+            lines.add("  " + added.page() + "/v1");
+        }
+        if (secure != null && added.fingerprint() != null) {
+            lines.add("\nOthers in this network can read that traffic. To encrypt it, take");
+            lines.add("  " + secure + "/v1");
+            lines.add("and let the program trust the swarm's certificate:");
+            lines.add("  curl -o shoal.crt " + added.page() + "/authority.crt");
+            lines.add("  export SSL_CERT_FILE=\"$PWD/shoal.crt\" NODE_EXTRA_CA_CERTS=\"$PWD/shoal.crt\"");
+        }
+        return String.join("\n", lines);
     }
 
     static String rights(Reply.Person person) {

@@ -6,6 +6,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.StringJoiner;
@@ -27,6 +28,19 @@ import tools.jackson.databind.node.JsonNodeFactory;
 
 /** Lays a swarm's status out for a terminal. Other machines wrote much of it, so all of it is made printable. */
 final class StatusText {
+    /** By a node's state. */
+    private static final Map<String, String> DUTIES = Map.of(
+            "serving",
+            "runs on",
+            "helping",
+            "runs on",
+            "standby",
+            "in reserve:",
+            "resting",
+            "paused:",
+            "leaving",
+            "paused:");
+
     private StatusText() {}
 
     /** What a member does, to follow its name. */
@@ -53,9 +67,11 @@ final class StatusText {
                                 : ""))
                 + forPeople(status.pages()));
         parts.add(troubles(status, size));
-        status.models().stream()
+        boolean isBrief = !details && size.columns() < Integer.MAX_VALUE; // Scripts read the tables.
+        parts.add(status.models().stream()
                 .sorted(Comparator.comparing(model -> model.path("ready").asBoolean(false)))
-                .forEach(model -> parts.add(model(model, sumsUp)));
+                .map(model -> isBrief ? size.wrap(brief(model)) : model(model, sumsUp))
+                .collect(Collectors.joining(isBrief ? "\n" : "\n\n")));
         if (status.models().isEmpty() && status.pages().page() != null) {
             parts.add(status.idle() ? "No model is loaded. shoal run MODEL loads one." : "No coordinator answers yet.");
         }
@@ -67,7 +83,7 @@ final class StatusText {
         parts.add(
                 details
                         ? LinksText.table(status)
-                        : sumsUp ? "shoal status --details lists each machine and each link." : "");
+                        : sumsUp || isBrief ? "shoal status --details lists each machine and each link." : "");
         parts.removeIf(String::isEmpty);
         return String.join("\n\n", parts);
     }
@@ -106,19 +122,48 @@ final class StatusText {
     /** The lines that follow the page's address, each after a line break. */
     static String forPeople(Reply.Pages pages) {
         String plain = Objects.toString(pages.lanPage(), "");
+        String lasting = Objects.toString(pages.lastingPage(), "");
         String secure = Objects.toString(pages.securePage(), "");
         boolean isNews = !plain.isEmpty() && !plain.equals(pages.page());
+        String unencrypted = lasting.isEmpty() ? (isNews ? plain : "") : lasting + (isNews ? ", or " + plain : "");
 
         return Stream.of(
                         secure.isEmpty() ? "" : "other devices " + secure,
-                        !isNews ? "" : (secure.isEmpty() ? "other devices " : "unencrypted   ") + plain,
+                        unencrypted.isEmpty()
+                                ? ""
+                                : (secure.isEmpty() ? "other devices " : "unencrypted   ") + unencrypted,
                         Objects.toString(pages.pageTrouble(), ""))
                 .filter(line -> !line.isEmpty())
                 .map(line -> "\n" + ErrorLine.printable(line))
                 .collect(Collectors.joining());
     }
 
-    private static String model(JsonNode model, boolean sumsUp) {
+    /** Which machines answer, and which could take their place. */
+    static String brief(JsonNode model) {
+        var byDuty = new LinkedHashMap<String, List<String>>();
+        for (JsonNode node : model.path("nodes")) {
+            String spared = node.path("in_use").asBoolean(false)
+                    ? "in use:"
+                    : node.path("on_battery").asBoolean(false) ? "on battery:" : null;
+            if (DUTIES.getOrDefault(node.path("state").asString(""), spared) instanceof String duty) {
+                byDuty.computeIfAbsent(duty, _ -> new ArrayList<>())
+                        .add(name(node)
+                                + (spared == null || spared.equals(duty) ? "" : " (" + spared.replace(":", ")"))
+                                + device(node).replaceFirst("^ on (.*)", " ($1)"));
+            }
+        }
+        String duties = Stream.of("runs on", "in reserve:", "paused:", "in use:", "on battery:")
+                .filter(byDuty::containsKey)
+                .map(duty -> duty + " "
+                        + MembersText.some(byDuty.get(duty).stream().sorted().toList()))
+                .collect(Collectors.joining("; "));
+        return head(model)
+                + (duties.isEmpty() ? "" : "\n  " + ErrorLine.printable(duties))
+                + excluded(model)
+                + liars(model);
+    }
+
+    private static String head(JsonNode model) {
         int requests = model.path("generations").asInt();
         String head = ErrorLine.printable(model.path(model.has("name") ? "name" : "model")
                         .asString("") + ": "
@@ -129,6 +174,11 @@ final class StatusText {
             head += "\n  "
                     + ErrorLine.printable(prompt.path("text").asString("")).replace("; ", "\n  ");
         }
+        return head;
+    }
+
+    private static String model(JsonNode model, boolean sumsUp) {
+        String head = head(model);
         if (model.has("coordinator")) {
             head += "\n" + ErrorLine.printable("  coordinated by " + name(model.path("coordinator")));
         }

@@ -1,0 +1,43 @@
+package shoal.verticles.cli.swarm;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import org.junit.jupiter.api.Test;
+import shoal.verticles.order.Reply;
+import tools.jackson.databind.json.JsonMapper;
+
+final class PlainWordsTest {
+    @Test
+    void aModelsLinesSayWhatEachMachineDoesForIt() {
+        String model = """
+                {"name": "smol", "ready": true, "generations": 1, "nodes": [
+                  {"name": "laptop", "state": "helping", "on_battery": true},
+                  {"name": "desk", "state": "serving", "kernels": "vulkan:0"},
+                  {"name": "attic", "state": "standby"},
+                  {"name": "games", "state": "idle", "in_use": true},
+                  {"name": "cellar", "state": "idle"}]}""";
+        assertEquals(
+                "smol: ready, 1 request\n  runs on desk (vulkan:0), laptop (on battery); in reserve: attic; in use: games",
+                StatusText.brief(JsonMapper.shared().readTree(model)));
+    }
+
+    @Test
+    void aProgramGetsTheBaseUrlThatWorksWithoutFurtherSteps() {
+        String lasting = "http://shoal-3fa91c.local:8080";
+        String own = forPrograms(lasting, "https://shoal-3fa91c.local:8443", "AB:CD");
+        assertTrue(own.startsWith("Base URL  " + lasting + "/v1\n"), own);
+        assertTrue(own.contains("  http://192.168.1.10:8080/v1\n") && own.contains("SSL_CERT_FILE"), own);
+        String trusted = forPrograms(lasting, "https://llm.example", null);
+        assertTrue(trusted.startsWith("Base URL  https://llm.example/v1\n"), trusted);
+        assertFalse(trusted.contains("SSL_CERT_FILE") || trusted.contains("goes on working"), trusted);
+        assertTrue(forPrograms(null, null, null).startsWith("Base URL  http://192.168.1.10:8080/v1\n"));
+    }
+
+    private static String forPrograms(String lasting, String secure, String fingerprint) {
+        var app = new Reply.Person("App", false, 0);
+        return PeopleText.forPrograms(new Reply.AddedPerson(
+                app, "key", null, "http://192.168.1.10:8080", lasting, secure, fingerprint, false, null));
+    }
+}
