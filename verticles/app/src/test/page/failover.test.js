@@ -37,7 +37,7 @@ after(async () => {
 /** @param {() => void} meanwhile */
 async function story(meanwhile) {
   await page.getByRole("button", { name: "New chat" }).click();
-  await page.locator("#summary", { hasText: "kitchen coordinates" }).waitFor();
+  await page.locator("#summary", { hasText: "kitchen coordinates" }).waitFor({ state: "attached" });
   await page.locator("#send:enabled").waitFor();
   await page.getByLabel("Message", { exact: true }).fill("Tell a long story.");
   await page.keyboard.press("Enter");
@@ -55,7 +55,7 @@ test("an answer goes on through the coordinator's death", async () => {
   await page.locator(".machine", { hasText: /attic.*[\d.]+ [kMG]i?B of / }).waitFor();
   const undisturbed = await story(() => {});
   assert.deepEqual(await story(() => owner.kill("SIGKILL")), undisturbed);
-  await page.locator("#summary", { hasText: "attic coordinates" }).waitFor();
+  await page.locator("#summary", { hasText: "attic coordinates" }).waitFor({ state: "attached" });
 });
 
 testMishaps(browser, address, tiny);

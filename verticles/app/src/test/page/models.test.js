@@ -100,6 +100,7 @@ test("a pull tells why it fails, or its progress, also after a reload", async ()
   await row.getByText("of 5.6 MB").waitFor();
   await inspectPhone(page, "pull");
   site.emit("progress seen");
+  await row.getByText("not loaded · 5.6 MB").click();
   await row.getByText("on desk: 5.6 MB").waitFor();
   await press("Close");
 });
@@ -107,7 +108,10 @@ test("a pull tells why it fails, or its progress, also after a reload", async ()
 test("a model loads when it is asked, and is unloaded and deleted", async () => {
   await page.getByText("stories.gguf is not loaded.").waitFor();
   assert.ok(await page.locator("#problem").isHidden());
+  await press("Models");
+  await press(/^Chat with .*stories/);
   await ask();
+  await page.getByText("Ready on 1 machine").click();
   await page.locator("#summary", { hasText: /^8 layers/ }).waitFor();
   await press("Models");
   await press(/^Unload/);
@@ -129,7 +133,7 @@ test("only the machine's user adds a local file, and a picture reaches that mode
   await press("Models");
   await field.fill(seeingModel);
   await press("Pull");
-  await row.getByText(/on desk/).waitFor();
+  await row.getByText(/^not loaded/).waitFor();
   await press("Close");
   await press("New chat");
   await page.getByText("seeing.gguf is not loaded.").waitFor();

@@ -124,11 +124,12 @@ test("the remedy of a problem works, and pieces show by source", async () => {
     "--set=compute.device=cpu",
   );
   memberAddress = pageAddress(node);
-  await page
-    .locator(".transfer", { hasText: /(rendezvous|peers) [\d.]+ MB/ })
-    .first()
-    .waitFor();
-  await page.locator("#members li", { hasText: /attic.*online/ }).waitFor();
+  const attic = page.locator(".machine", { has: page.locator("b", { hasText: "attic" }) });
+  await attic.locator("summary").click();
+  await attic.locator(".transfer", { hasText: /[\d.]+ MB from (the owner's machine|other machines)/ }).waitFor();
+  await attic.locator("summary", { hasText: "runs the model" }).waitFor();
+  assert.match(await attic.innerText(), /It computes when it is needed.*layers \d/s, "a card stays open");
+  assert.equal(await page.locator(".machine").count(), 2);
   await page.locator("#problem").waitFor({ state: "hidden" });
   assert.equal(await page.locator("#ring .layer").count(), 30);
   assert.equal(await page.locator("#ring .link").count(), 3);
@@ -200,7 +201,7 @@ test("an answer goes on when a node is killed", async () => {
 
 test("Escape stops an answer, and it goes on after a reload", async () => {
   await page.keyboard.press("Escape");
-  await page.locator("#summary", { hasText: "0 requests" }).waitFor();
+  await page.getByText("Ready on 1 machine").waitFor();
   const before = await reply.locator(".answer").innerText();
   await page.reload();
   assert.equal(await reply.locator(".answer").innerText(), before);
@@ -276,7 +277,7 @@ test("the page is accessible in light and dark, and fits a phone", async () => {
   assert.notEqual(await background(), light);
   await inspect(page, "dark");
   await page.setViewportSize({ width: 360, height: 720 });
-  for (const view of ["Chat", "Swarm", "Menu"]) {
+  for (const view of ["Menu", "Swarm", "Chat"]) {
     await button(view).click();
     assert.equal((await page.locator(`#${view.toLowerCase()}`).boundingBox())?.width, 360);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360);
@@ -285,9 +286,8 @@ test("the page is accessible in light and dark, and fits a phone", async () => {
 });
 
 test("another model is chosen, and tells when its context is full", async () => {
-  await page.getByLabel("Model", { exact: true }).selectOption({ label: "stories.gguf" });
-
   await button("New chat").click();
+  await page.getByLabel("Model", { exact: true }).selectOption({ label: "stories.gguf" });
   await ask("Once upon a time ".repeat(200));
   await reply.getByText("This message is too long for this model.").waitFor();
   await ask("Once upon a time", { stop: "." });

@@ -163,7 +163,7 @@ for (const [name, start] of Object.entries({ Firefox: firefox, WebKit: webKit })
     await browser.find('//*[@id="attached"]/li[not(progress)]');
     await browser.type('//*[@id="prompt"]', "What is the ferry called?");
     await browser.click('//*[@id="send"][not(@disabled)]');
-    const answered = '//article[.//*[@class="answer"][contains(., "Marigold")]]//button[.="Retry"]';
+    const answered = '//article[.//*[@class="answer"][contains(., "Marigold")]]//button[@aria-label="Retry"]';
     await browser.find(answered);
     await browser.send("Refresh");
     await browser.find(answered);

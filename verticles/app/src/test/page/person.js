@@ -42,6 +42,7 @@ async function lookUp(name) {
 }
 
 const first = await open(link);
+await first.page.waitForURL(/\.local:8080\/join#/);
 await first.page.locator("#plain").tap();
 await first.page.locator("#send:enabled").waitFor();
 await first.page.getByLabel("Message", { exact: true }).fill("Good morning");
@@ -66,10 +67,8 @@ await first.browser.close();
 execFileSync("certutil", ["-d", `sql:${trusted}`, "-A", "-t", "C,,", "-n", "Shoal", "-i", root]);
 
 let { browser, page } = await open(first.page.url());
-const opened = page.waitForEvent("popup");
 await page.getByRole("button", { name: "Go on encrypted, with my chats" }).tap();
 await page.waitForURL(/^https:/);
-await (await opened).close();
 await page.getByRole("button", { name: "Menu" }).tap();
 await page.locator("#conversations li", { hasText: "Good morning" }).waitFor();
 await page.getByRole("button", { name: "New chat" }).tap();

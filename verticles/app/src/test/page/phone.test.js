@@ -298,7 +298,7 @@ test("a link leads through the certificate, moves on by itself, and is used only
   attic.answers["/v1/shoal/keys"] = { key: KEY, name: "Anna" };
   await page.goto(`${desk.origin}/join#ticket`);
   await page.locator("#choices").waitFor();
-  assert.ok((await page.locator("body").innerText()).split(/\s+/).length <= 50);
+  assert.ok((await page.locator("#choices > :not(#one-machine)").allInnerTexts()).join(" ").split(/\s+/).length <= 50);
   assert.ok(await page.evaluate(() => document.documentElement.scrollHeight <= innerHeight));
   assert.ok(desk.requests.some(({ url }) => url?.endsWith(`?link=${hash("sha256", "ticket")}`)));
   await inspectPhone(page, "choices");
@@ -469,4 +469,202 @@ test("a person clears their cache, and learns of a machine that is off or cannot
   desk.answers["/v1/shoal/me/clear-cache"] = { cleared: 1, pending: 0, older: 0, failed };
   await press("Clear my cache");
   await page.locator("#cache-status.error", { hasText: "everywhere. Not deleted on laptop: permission" }).waitFor();
+});
+
+/**
+ * Lets the attic stand for the swarm's name.
+ * @param {string} secret whose hash it knows
+ */
+function nameAttic(secret) {
+  const known = hash("sha256", secret);
+  for (const each of [desk, attic]) {
+    each.answers["/v1/shoal/origins"] = { origins: [each.origin], plain: [desk.origin] };
+    each.answers["/v1/shoal/entrance"] = (query) => ({
+      lasting: attic.origin,
+      proofs: [hash("sha256", query.get("challenge")?.slice(8) + known.slice(0, 32))],
+    });
+  }
+}
+
+test("a link moves to the swarm's name only if that knows it, and else says what an address means", async () => {
+  nameAttic("another swarm's");
+  await page.goto(`${desk.origin}/join#ticket`);
+  await page.getByText("your chats stay behind").waitFor();
+  await inspectPhone(page, "one-machine");
+  assert.ok(!attic.requests.some(({ url }) => url?.includes(hash("sha256", "ticket").slice(0, 32))));
+  nameAttic("ticket");
+  await page.waitForURL(`${attic.origin}/join#ticket`);
+  await page.locator("#choices").waitFor();
+  assert.ok(await page.locator("#one-machine").isHidden());
+  assert.deepEqual((await context.storageState({ indexedDB: true })).origins, []);
+});
+
+test("chats move to the swarm's name, also those that were written at the old address after a move", async () => {
+  /** @param {string} text */
+  async function chat(text) {
+    await ask(text);
+    const question = await desk.question();
+    question.say("Yes.");
+    await Promise.all([page.waitForRequest("**/stop"), question.end()]);
+  }
+  async function move() {
+    await page.reload();
+    await press("Move there, with my chats");
+    await page.waitForURL(`${attic.origin}/`);
+    await listed(page);
+    return (await titles()).sort();
+  }
+  nameAttic(KEY);
+  await store({ "shoal.temperature": "0.2" });
+  await open();
+  await chat("Deleted later");
+  await press("New chat");
+  await chat("First");
+  await inspectPhone(page, "move");
+  assert.deepEqual(await move(), ["Deleted later", "First"]);
+  assert.deepEqual(await page.evaluate(() => [localStorage["shoal.key"], localStorage["shoal.temperature"]]), [
+    KEY,
+    "0.2",
+  ]);
+  await press("Menu");
+  page.once("dialog", (dialog) => dialog.accept());
+  await press("Delete Deleted later");
+  await page.getByText("Deleted later").waitFor({ state: "detached" });
+  await page.goto(desk.origin, { waitUntil: "commit" });
+  await page.waitForURL(`${attic.origin}/`);
+
+  await page.goto("about:blank");
+  attic.kill();
+  await page.goto(desk.origin);
+  await chat("Meanwhile");
+  await attic.start();
+  assert.deepEqual(await move(), ["First", "Meanwhile"]);
+});
+
+test("whatever two devices do to a conversation, an import keeps every way through it, once", async () => {
+  await open();
+  const faults = await page.evaluate(async () => {
+    const [store, backup, versions] = await Promise.all(
+      ["conversations", "backup", "versions"].map((name) => import(`/page/${name}.js`)),
+    );
+    /** @typedef {{content: string, role: string, versions?: {messages: Said[]}[]}} Said */
+    /** @type {(messages: Said[], before?: string) => string[]} */
+    const ways = ([first, ...rest], before = "") =>
+      first
+        ? [
+            before + first.content,
+            ...ways(rest, `${before + first.content}/`),
+            ...(first.versions ?? []).flatMap((each) => ways(each.messages, before)),
+          ]
+        : [];
+    const found = [];
+    await store.loaded;
+    for (let seed = 1; seed <= 150; seed++) {
+      let state = seed * 7919;
+      /** @param {number} bound */
+      const draw = (bound) => {
+        state = (state * 48271) % 2147483647;
+        return state % bound;
+      };
+      // So few texts make versions that differ only in what follows them.
+      const said = (/** @type {number} */ index) => ({
+        role: index % 2 ? "assistant" : "user",
+        content: `${seed}${"abc"[draw(3)]}`,
+        complete: true,
+      });
+      /** @type {(messages: Said[], steps: number) => void} */
+      const use = (messages, steps) => {
+        for (let step = 0; step < steps; step++) {
+          const [kind, at] = [draw(3), draw(messages.length)];
+          if (kind === 0) messages.push(said(0), said(1));
+          else if (kind === 1) versions.addVersion(messages, at, at % 2 ? [said(1)] : [said(0), said(1)]);
+          else versions.showVersion(messages, at, draw((messages[at].versions?.length ?? 0) + 1));
+        }
+      };
+      const here = { ...store.create(), messages: [said(0), said(1)] };
+      use(here.messages, draw(8));
+      const there = structuredClone(here);
+      use(here.messages, draw(4));
+      use(there.messages, draw(4));
+      await store.keep(here);
+      const file = new Blob([backup.exported([there])]);
+      await backup.importAll(file);
+      const again = await backup.importAll(file);
+      const kept = store.all().map((/** @type {{messages: Said[]}} */ each) => ways(each.messages));
+      const [ours, theirs] = [ways(here.messages), ways(there.messages)];
+      const isWithin = ours.every((way) => theirs.includes(way)) || theirs.every((way) => ours.includes(way));
+      if (![...ours, ...theirs].every((way) => kept.flat().includes(way))) found.push(`seed ${seed} loses a way`);
+      if (kept.length !== (isWithin ? 1 : 2) || !again.startsWith("Imported 0")) found.push(`seed ${seed} doubles`);
+      for (const { id } of store.all()) await store.remove(id);
+    }
+    return found;
+  });
+  assert.deepEqual(faults, []);
+});
+
+test("the chosen pages are sent, however the dialog is left, and never the whole in their place", async () => {
+  await open();
+  let release = () => {};
+  await page.route("**/documents", async (route) => {
+    const { pages } = route.request().postDataJSON();
+    if (pages) await new Promise((resolve) => (release = () => resolve(undefined)));
+    if (pages === "9") await route.fulfill({ status: 400, json: { error: { message: "it has no page 9" } } });
+    else await route.fulfill({ json: { text: `text of ${pages ?? "all"}`, pages: 3 } });
+  });
+  await page.setInputFiles("#files", { name: "a.pdf", mimeType: "", buffer: Buffer.from("%PDF-") });
+  /** @type {(opener: string, pages: string, ...buttons: string[]) => Promise<void>} */
+  const choose = async (opener, pages, ...buttons) => {
+    await page.getByText(opener).click();
+    await page.getByLabel("Pages, such as").fill(pages);
+    const asked = page.waitForRequest("**/documents");
+    for (const name of buttons) await press(name);
+    await asked;
+    assert.ok(await page.locator("#send").isDisabled());
+    release();
+  };
+  await choose("3 pages · 11 characters", "1", "Done");
+  await choose("Pages 1 of 3", "9", "Done");
+  await page.getByText("a.pdf: It has no page 9.").first().waitFor();
+  assert.equal(await page.locator("#attached li").count(), 0);
+  await choose("Choose pages", "2", "Use these", "Done");
+  await page.getByText("Pages 2 of 3").waitFor();
+  await inspectPhone(page, "card");
+  await ask();
+  assert.match((await desk.question()).body.messages[0].content, /text of 2/);
+});
+
+test("a chat keeps its model, its answers name theirs, and chats are listed by date", async () => {
+  const cards = ["granite", "smol"].map((id) => ({ id, ready: true, capabilities: [] }));
+  desk.answers["/v1/models"] = { data: cards };
+  const old = { id: "chat-old", changed: new Date(2025, 2, 9).getTime(), messages: [{ role: "user", content: "Old" }] };
+  await store({ "shoal.chat-old": JSON.stringify(old) });
+  await open();
+  const picker = page.getByLabel("Model", { exact: true });
+  for (const { id } of cards) {
+    await press("New chat");
+    await picker.selectOption(id);
+    await ask(`To ${id}`);
+    const question = await desk.question();
+    question.say("Yes.");
+    await Promise.all([page.waitForRequest("**/stop"), question.end()]);
+  }
+  await page.reload();
+  await press("Menu");
+  await listed(page);
+  assert.deepEqual(await page.locator("#conversations h2").allInnerTexts(), ["Today", "March 2025"]);
+  await press("To granite");
+  await footer().getByText("granite").waitFor();
+  await press("Retry");
+  const retried = await desk.question();
+  assert.deepEqual([retried.body.model, await picker.inputValue()], ["granite", "granite"]);
+  retried.say("Again.");
+  await Promise.all([page.waitForRequest("**/stop"), retried.end()]);
+  assert.ok(Number((await page.locator("header").boundingBox())?.height) < 60, "the header has one row");
+
+  desk.answers["/v1/models"] = { data: cards.slice(1) };
+  await page.getByText("granite is gone, so smol answers.").waitFor();
+  desk.answers["/v1/models"] = { data: cards };
+  await page.locator("#other-model:empty").waitFor({ state: "attached" });
+  await press("New chat");
+  assert.equal(await picker.inputValue(), "smol");
 });

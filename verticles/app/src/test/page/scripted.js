@@ -26,7 +26,7 @@ const FEED = {
 /** A question that waits for its answer. */
 class Question {
   /**
-   * @param {{seed: number, messages: {content: string}[], continue_final_message: boolean, metadata: object}} body
+   * @param {{model: string, seed: number, messages: {content: string}[], continue_final_message: boolean, metadata: object}} body
    * @param {ServerResponse} response
    */
   constructor(body, response) {
@@ -74,7 +74,7 @@ export class Machine {
   isOld = false;
   /** @type {{method?: string, url?: string, headers: IncomingMessage["headers"]}[]} */
   requests = [];
-  /** @type {Record<string, object | string | number | Promise<object | string>>} The answers by path, before the page's files. A number is a proxy's status. */
+  /** @type {Record<string, object | string | number | Promise<object | string> | ((query: URLSearchParams) => object)>} The answers by path, before the page's files. A number is a proxy's status. */
   answers = {
     "/v1/models": { data: [{ id: "m", ready: true, capabilities: [], context_length: 100 }] },
     "/v1/shoal/me": { name: "Anna", may_manage: false, daily_tokens: 0, tokens_today: 0 },
@@ -116,7 +116,7 @@ export class Machine {
     response.setHeader("Access-Control-Allow-Origin", "*").setHeader("Cache-Control", "no-cache");
     response.setHeader("Access-Control-Allow-Headers", "Authorization, Content-Type, X-Shoal-Local");
     response.setHeader("Service-Worker-Allowed", "../");
-    const path = new URL(request.url ?? "", this.origin).pathname;
+    const { pathname: path, searchParams } = new URL(request.url ?? "", this.origin);
     if (request.method === "OPTIONS") return response.end();
     if (path === "/v1/shoal/events") {
       const beat = setInterval(() => this.hasPower && response.write(`data: ${JSON.stringify(FEED)}\n\n`), 300);
@@ -129,7 +129,10 @@ export class Machine {
       return this.#news.emit("question");
     }
     const file = this.#files + ({ "/": "/index.html", "/join": "/join.html" }[path] ?? path.replace(/^\/page/, ""));
-    const answer = (await this.answers[path]) ?? (existsSync(file) ? readFileSync(file) : undefined);
+    const given = await this.answers[path];
+    const answer =
+      (typeof given === "function" ? given(searchParams) : given) ??
+      (existsSync(file) ? readFileSync(file) : undefined);
     if (typeof answer === "number") return response.writeHead(answer).end("<html>A proxy says no.</html>");
     if (!answer) return response.writeHead(404).end('{"error": {"message": "no such route"}}');
     response.setHeader("Content-Type", TYPES[extname(file)] ?? "application/json");

@@ -1,14 +1,15 @@
 // The files that go with the next message: picked, dropped or pasted.
 
-import { readDocument, showDocument } from "./documents.js";
-import { button, byId, element } from "./dom.js";
+import { pagesOf, readDocument, showDocument } from "./documents.js";
+import { button, byId, element, icon, iconButton } from "./dom.js";
+import { counted, dotted } from "./format.js";
 import { tooLong } from "./gauge.js";
 import { pause, unlessAborted } from "./machine-choice.js";
 import { sees } from "./prompt.js";
 
 /** @import { Reading } from "./documents.js" */
 
-/** @typedef {{name: string, text?: string, picture?: string}} Attachment a picture is a data: address */
+/** @typedef {{name: string, text?: string, pages?: string, picture?: string}} Attachment `pages` says which its text has, and a picture is a data: address */
 
 /** A picture is sent again with every later question, so photographs are scaled down. */
 const LONGEST_SIDE = 1280;
@@ -68,21 +69,22 @@ export class Attachments {
     for (const { file, stop } of readings) this.#reading.set(file, stop);
     this.#set(this.files);
     for (const { file, stop } of readings) {
-      const made = await this.#read(file, stop.signal).catch(({ message, code }) => {
-        if (stop.signal.aborted) return;
-        const choose = () => this.#open({ file, chosen: "", text: "", pages: 0, warnings: [] });
-        refusals.append(
-          element(
-            "p",
-            {},
-            message.startsWith(file.name) ? message : `${file.name}: ${message}`,
-            " ",
-            code === "request_too_large" ? button("Choose pages", choose) : "",
-          ),
-        );
+      const made = await this.#read(file, stop.signal).catch((failure) => {
+        if (!stop.signal.aborted) this.#refuse(file, failure.message, failure.code === "request_too_large");
       });
       this.#set(this.#reading.delete(file) && made ? [...this.files, made] : this.files);
     }
+  }
+
+  /**
+   * @param {File} file
+   * @param {string} why
+   * @param {boolean} offersPages
+   */
+  #refuse(file, why, offersPages) {
+    const choose = () => this.#open({ file, chosen: "", text: "", pages: 0, warnings: [] });
+    const text = why.startsWith(file.name) ? why : `${file.name}: ${why}`;
+    refusals.append(element("p", {}, text, " ", offersPages ? button("Choose pages", choose) : ""));
   }
 
   /**
@@ -102,39 +104,53 @@ export class Attachments {
 
   /** @param {Reading} reading */
   #attachmentOf(reading) {
-    const made = { name: reading.file.name, text: reading.text };
+    const made = { name: reading.file.name, text: reading.text, pages: pagesOf(reading) };
     this.#readings.set(made, reading);
     return made;
   }
 
   /** @param {Reading} reading */
   #open(reading) {
-    const warning = () => tooLong(this.files, this.#model()?.context_length ?? 0);
     showDocument(
       reading,
-      (next) => {
-        refusals.replaceChildren();
-        this.#set([
-          ...this.files.filter((each) => this.#readings.get(each)?.file !== next.file),
-          this.#attachmentOf(next),
-        ]);
-        return warning();
-      },
-      warning(),
+      (chosen) => this.#choosePages(reading.file, chosen),
+      () => tooLong(this.files, this.#model()?.context_length ?? 0),
     );
+  }
+
+  /**
+   * The earlier pages go at once, so that they are never sent in place of the chosen ones.
+   * @param {File} file
+   * @param {string} chosen
+   * @returns {Promise<Reading | undefined>} undefined if the user has chosen again meanwhile, or removed the file
+   */
+  async #choosePages(file, chosen) {
+    const stop = new AbortController();
+    this.#reading.get(file)?.abort();
+    this.#reading.set(file, stop);
+    refusals.replaceChildren();
+    this.#set(this.files.filter((each) => this.#readings.get(each)?.file !== file));
+    const reading = await readDocument(file, chosen, stop.signal).catch((/** @type {Error} */ failure) => failure);
+    if (stop.signal.aborted) return undefined;
+    this.#reading.delete(file);
+    this.#set(reading instanceof Error ? this.files : [...this.files, this.#attachmentOf(reading)]);
+    if (!(reading instanceof Error)) return reading;
+    this.#refuse(file, reading.message, true);
+    throw reading;
   }
 
   /** @param {Attachment} file */
   #chip(file) {
     const reading = this.#readings.get(file);
     if (!reading) return preview(file);
-    const chip = button(file.name, () => this.#open(reading), { class: "document" });
-    const offer = reading.chosen
-      ? `Pages ${reading.chosen}`
-      : `See the text${reading.pages > 1 ? ", or choose pages" : ""}`;
+    const chip = button("", () => this.#open(reading), { class: "file" });
+    const offer = `See the text${reading.pages > 1 ? ", or choose pages" : ""}`;
     chip.append(
-      ...reading.warnings.map((text) => element("small", { class: "error" }, text)),
-      element("small", {}, offer),
+      ...card(
+        file,
+        ...reading.warnings.map((text) => element("small", { class: "error" }, text)),
+        element("small", {}, offer),
+      ),
     );
     return chip;
   }
@@ -144,7 +160,7 @@ export class Attachments {
     this.files = files;
     /** @type {(name: string, remove: () => void, ...shown: (Node | string)[]) => HTMLElement} */
     const entry = (name, remove, ...shown) =>
-      element("li", {}, ...shown, button("×", remove, { "aria-label": `Remove ${name}` }));
+      element("li", {}, ...shown, iconButton("close", `Remove ${name}`, remove));
     list.replaceChildren(
       ...files.map((file) =>
         entry(file.name, () => this.#set(files.filter((other) => other !== file)), this.#chip(file)),
@@ -155,7 +171,7 @@ export class Attachments {
           () => {
             stop.abort();
             this.#reading.delete(file);
-            this.#set(files);
+            this.#set(this.files);
           },
           `Reading ${file.name} …`,
           element("progress", { "aria-label": `Reading ${file.name}` }),
@@ -166,11 +182,28 @@ export class Attachments {
   }
 }
 
+/**
+ * @param {Attachment} file
+ * @param {HTMLElement[]} more lines
+ */
+function card({ name, text = "", pages }, ...more) {
+  const facts = dotted(pages, counted(text.length, "character"));
+  return [
+    icon("file"),
+    element("span", {}, element("span", { class: "name" }, name), element("small", {}, facts), ...more),
+  ];
+}
+
 /** @param {Attachment} file */
-export const preview = ({ name, text = "", picture }) =>
-  picture
-    ? element("img", { src: picture, alt: name })
-    : element("details", {}, element("summary", {}, name), element("pre", { tabindex: "0" }, text));
+export const preview = (file) =>
+  file.picture
+    ? element("img", { src: file.picture, alt: file.name })
+    : element(
+        "details",
+        {},
+        element("summary", { class: "file" }, ...card(file)),
+        element("pre", { tabindex: "0" }, file.text ?? ""),
+      );
 
 /**
  * @param {string} name

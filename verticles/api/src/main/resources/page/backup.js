@@ -3,8 +3,9 @@
 import * as conversations from "./conversations.js";
 import { element } from "./dom.js";
 import { counted, decoded } from "./format.js";
+import { contains, treeOf } from "./versions.js";
 
-/** @import { Conversation, Message } from "./conversations.js" */
+/** @import { Conversation } from "./conversations.js" */
 
 const FORMAT = "shoal-conversations";
 const REMEDY = "Choose a file that Export all wrote.";
@@ -48,33 +49,30 @@ function download(name, type, text) {
 export async function importAll(file) {
   const given = parse(decoded(new Uint8Array(await file.arrayBuffer())));
   await conversations.loaded;
-  const here = new Map(conversations.all().map((each) => [each.id, textOf(each)]));
   let added = 0;
   for (const each of given) {
-    const text = textOf(each);
-    const namesake = here.get(each.id);
-    // One that has gone another way here was given a new id when it was first imported.
-    if (namesake?.startsWith(text) || (namesake && [...here.values()].includes(text))) continue;
-    if (namesake && text.startsWith(namesake)) {
-      const { title, changed } = conversations.find(each.id) ?? each;
-      Object.assign(each, { title: title || each.title, changed: Math.max(changed + 1, each.changed) });
-    } else if (namesake) each.id = conversations.create().id;
+    const tree = treeOf(each.messages);
+    const namesake = conversations.find(each.id);
+    if (namesake && contains(treeOf(namesake.messages), tree)) {
+      if (each.title && !namesake.title) await conversations.keep({ ...namesake, title: each.title }, namesake.changed);
+      continue;
+    }
+    if (namesake && contains(tree, treeOf(namesake.messages))) {
+      each.title = namesake.title || each.title;
+      each.model ??= namesake.model;
+      each.changed = Math.max(namesake.changed + 1, each.changed);
+    } else if (namesake) {
+      // One that has gone another way here was given a new id when it was first imported.
+      if (conversations.all().some(({ messages }) => contains(treeOf(messages), tree))) continue;
+      each.id = conversations.create().id;
+    }
     if (!(await conversations.keep(each, each.changed)))
       throw new Error(`The browser's storage is full after ${counted(added, "conversation")}. Delete old ones.`);
-    here.set(each.id, text);
     added++;
   }
   const known = given.length - added;
   return `Imported ${counted(added, "conversation")}.${known ? ` ${known} ${known > 1 ? "were" : "was"} here already.` : ""}`;
 }
-
-/** @param {Conversation} conversation */
-const textOf = ({ messages }) =>
-  messages
-    .map(({ role, content, files = [], versions = [] }) =>
-      JSON.stringify([role, content, versions.length, files.map(({ name, text, picture }) => [name, text, picture])]),
-    )
-    .join();
 
 /**
  * @param {string} text
@@ -99,7 +97,7 @@ function parse(text) {
 /** @typedef {{[field: string]: RegExp | string | [Shape]}} Shape a pattern, a type, or a list. "?" marks what may be missing */
 
 /** @type {Shape} */
-const FILE = { name: "string", "text?": "string", "picture?": /^data:image\/\w+;base64,/ };
+const FILE = { name: "string", "text?": "string", "pages?": "string", "picture?": /^data:image\/\w+;base64,/ };
 /** @type {Shape} */
 const MESSAGE = {
   role: /^(user|assistant)$/,
@@ -108,6 +106,7 @@ const MESSAGE = {
   "tokens?": "number",
   "thought?": "string",
   "complete?": "boolean",
+  "model?": "string",
   "note?": "string",
   "error?": "string",
   "unseen?": "number",
@@ -115,7 +114,13 @@ const MESSAGE = {
 };
 MESSAGE["versions?"] = [{ messages: [MESSAGE] }];
 /** @type {Shape} */
-const CONVERSATION = { id: /^chat-[\w-]*$/, "changed?": "number", "title?": "string", messages: [MESSAGE] };
+const CONVERSATION = {
+  id: /^chat-[\w-]*$/,
+  "changed?": "number",
+  "title?": "string",
+  "model?": "string",
+  messages: [MESSAGE],
+};
 
 /**
  * @param {unknown} given

@@ -4,12 +4,13 @@ import { Answer, answerIn, answerNews, follow, keep } from "./answers.js";
 import { Attachments, preview } from "./attachments.js";
 import * as conversations from "./conversations.js";
 import { showsDetails } from "./details.js";
-import { button, byId, copyButton, element, update } from "./dom.js";
-import { percent, sentence, waited } from "./format.js";
+import { button, byId, copyButton, element, iconButton, showIcon, update } from "./dom.js";
+import { dotted, percent, sentence, waited } from "./format.js";
 import { showGauge, tooLong } from "./gauge.js";
 import { keptModel } from "./kept-model.js";
 import { isAlone, isLost, others } from "./machine-choice.js";
 import { markdown } from "./markdown.js";
+import { label } from "./models.js";
 import { addVersion, showVersion } from "./versions.js";
 
 /**
@@ -32,6 +33,7 @@ export class Chat {
   conversation = conversations.create();
 
   #settings;
+  #onOpen;
 
   #attachments = new Attachments(
     () => this.#settings()?.model,
@@ -41,9 +43,11 @@ export class Chat {
   /**
    * @param {() => Settings | undefined} settings undefined while no model can answer
    * @param {() => void} onKept
+   * @param {() => void} onOpen of another conversation, which may have another model
    */
-  constructor(settings, onKept) {
+  constructor(settings, onKept, onOpen) {
     this.#settings = settings;
+    this.#onOpen = onOpen;
 
     composer.addEventListener("submit", (event) => {
       event.preventDefault();
@@ -74,11 +78,23 @@ export class Chat {
     return answerIn(this.conversation.id);
   }
 
+  /** A conversation gets its model with its first question. */
+  get model() {
+    return this.conversation.model;
+  }
+
+  set model(id) {
+    const stored = conversations.find(this.conversation.id);
+    if (!stored) return;
+    this.conversation.model = id;
+    conversations.keep({ ...stored, model: id }, stored.changed + 1);
+  }
+
   /** Shows the open conversation as it is stored now. */
   reread() {
     const stored = conversations.find(this.conversation.id);
     if (this.#running || JSON.stringify(stored?.messages ?? []) === JSON.stringify(this.conversation.messages)) {
-      this.conversation.title = stored?.title;
+      Object.assign(this.conversation, { title: stored?.title, model: stored?.model });
     } else this.open(stored ?? conversations.create());
   }
 
@@ -88,6 +104,7 @@ export class Chat {
     this.conversation = answerIn(conversation.id)?.conversation ?? conversation;
     list.replaceChildren();
     this.#showAll();
+    this.#onOpen();
   }
 
   stop() {
@@ -102,7 +119,7 @@ export class Chat {
 
   #showComposer() {
     const model = this.#settings()?.model;
-    send.textContent = this.#running ? "Stop" : "Send";
+    showIcon(send, this.#running ? "stop" : "send", this.#running ? "Stop" : "Send");
     send.disabled = !this.#running && (!model || this.#attachments.isReading);
     const warning = tooLong(this.#attachments.files, model?.context_length ?? 0);
     update(byId("too-long", HTMLElement), warning ? [element("p", {}, warning)] : []);
@@ -128,6 +145,8 @@ export class Chat {
   /** Writes the last message, going on from its text. */
   #answer() {
     const settings = this.#settings();
+    // A model that stands in on this device does not become the conversation's.
+    if (settings && !isAlone) this.conversation.model = settings.model.id;
     if (settings) new Answer(this.conversation, settings).start();
     else keep(this.conversation);
     this.#showAll();
@@ -155,7 +174,7 @@ export class Chat {
       if (asks) return this.#replace(index, { role: "user", content: field.value, files: message.files }, blank());
       const { thought } = message;
       addVersion(messages, index, [
-        { ...blank(), content: field.value, thought, note: "Edited" },
+        { ...blank(), content: field.value, thought, model: message.model, note: "Edited" },
         ...structuredClone(messages.slice(index + 1)),
       ]);
       keep(this.conversation);
@@ -179,8 +198,8 @@ export class Chat {
   #arrows(index) {
     const { messages } = this.conversation;
     const { versions = [], version = 0 } = messages[index];
-    /** @type {(sign: string, label: string, to: number) => HTMLElement} */
-    const arrow = (sign, label, to) => {
+    /** @type {(name: string, words: string, to: number) => HTMLElement} */
+    const arrow = (name, words, to) => {
       const turn = () => {
         showVersion(messages, index, to);
         while (list.children.length > index) list.lastChild?.remove();
@@ -188,7 +207,7 @@ export class Chat {
         keep(this.conversation);
         /** @type {?HTMLElement} */ (list.children[index].querySelector(".versions :enabled"))?.focus();
       };
-      return button(sign, turn, { "aria-label": label, ...((to < 0 || to > versions.length) && { disabled: "" }) });
+      return iconButton(name, words, turn, to < 0 || to > versions.length ? { disabled: "" } : {});
     };
     const place = `${version + 1} / ${versions.length + 1}`;
     return versions.length
@@ -196,9 +215,9 @@ export class Chat {
           element(
             "span",
             { class: "versions" },
-            arrow("‹", "Earlier version", version - 1),
+            arrow("back", "Earlier version", version - 1),
             place,
-            arrow("›", "Later version", version + 1),
+            arrow("forth", "Later version", version + 1),
           ),
         ]
       : [];
@@ -234,7 +253,7 @@ export class Chat {
   /** @param {number} index */
   #show(index) {
     const message = this.conversation.messages[index];
-    const edit = button("Edit", () => this.#edit(index), { class: "asks" });
+    const edit = iconButton("edit", "Edit", () => this.#edit(index), { class: "asks" });
     if (list.children[index]?.matches(".editor"))
       list.children[index].replaceWith(frame(message, ...this.#arrows(index), edit));
     const article = list.children[index] ?? list.appendChild(frame(message, ...this.#arrows(index), edit));
@@ -260,17 +279,21 @@ export class Chat {
    */
   *#footer(index, last, edit) {
     const message = this.conversation.messages[index];
-    const { content, complete, note, error, tokens } = message;
+    const { content, complete, model, note, error, tokens } = message;
     const goOn = () => {
       Object.assign(message, { note: undefined, error: undefined, tokens: undefined });
       this.#answer();
     };
     if (error) yield element("p", { class: "error" }, error);
-    if (note || !error) yield element("small", tokens ? { class: "technical" } : {}, note ?? "Stopped");
     yield* this.#arrows(index);
     if (content) yield* [copyButton(content), edit];
-    if (last) yield button("Retry", () => this.#replace(index, blank()), { class: "asks" });
+    if (last) yield iconButton("retry", "Retry", () => this.#replace(index, blank()), { class: "asks" });
     if (last && !complete) yield button("Continue", goOn, { class: "asks" });
+    const writer = model && content && label(model);
+    const told = note ?? (error || complete ? "" : "Stopped");
+    const facts = element("small", { class: "facts" }, dotted(writer, !tokens && told));
+    if (tokens && told) facts.append(element("span", { class: "technical" }, writer ? ` · ${told}` : told));
+    yield facts;
   }
 }
 
@@ -309,11 +332,11 @@ function whyWaiting({ reply, awaited, newsAt: since }, model) {
  */
 function frame({ role, content, files = [] }, ...actions) {
   if (role === "user") {
-    const bubble = element("div", { dir: "auto" }, ...files.map(preview), content);
     return element(
       "article",
       { class: role, "aria-label": "You" },
-      bubble,
+      ...files.map(preview),
+      content && element("div", { dir: "auto" }, content),
       element("footer", { class: "actions" }, ...actions),
     );
   }

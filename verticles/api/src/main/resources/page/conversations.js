@@ -12,6 +12,7 @@ import { load, namesFrom, save } from "./storage.js";
  * @property {number} [tokens] of the conversation up to its end
  * @property {string} [thought]
  * @property {boolean} [complete] whether the model ended it by itself
+ * @property {string} [model] that wrote it
  * @property {string} [note] how it was computed
  * @property {string} [error]
  * @property {import("./kept-answer.js").Pending} [pending] while the swarm writes or keeps it
@@ -19,7 +20,7 @@ import { load, namesFrom, save } from "./storage.js";
  * @property {{messages: Message[]}[]} [versions] the others of this message, each with what followed it
  * @property {number} [version] its own place among them
  *
- * @typedef {{id: string, changed: number, title?: string, messages: Message[]}} Conversation
+ * @typedef {{id: string, changed: number, title?: string, model?: string, messages: Message[]}} Conversation its model writes the next answer
  */
 
 const PREFIX = "chat-";

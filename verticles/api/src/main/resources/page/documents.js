@@ -49,30 +49,46 @@ export async function readDocument(file, chosen, signal) {
   }
 }
 
+/** @param {Reading} reading */
+export const pagesOf = ({ chosen, pages }) =>
+  pages > 1 ? (chosen ? `Pages ${chosen} of ${pages}` : counted(pages, "page")) : undefined;
+
 /**
  * @param {Reading} reading has no pages if the whole file was refused
- * @param {(reading: Reading) => string} take gets each new choice of pages, and returns a warning or nothing
+ * @param {(chosen: string) => Promise<Reading | undefined>} choose gets each new choice of pages, also when the dialog closes
+ * @param {() => string} warning
  */
-export function showDocument(reading, take, warning = "") {
-  const { file, chosen, text, pages, warnings } = reading;
-  byId("document-title", HTMLElement).textContent = file.name;
-  byId("document-text", HTMLElement).textContent =
-    text.length > MOST_SHOWN ? `${text.slice(0, MOST_SHOWN)}\n… Choose later pages to see them here.` : text;
-  form.hidden = pages === 1;
-  Object.assign(field, {
-    value: chosen,
-    placeholder: pages ? `All ${counted(pages, "page")}` : "",
-  });
-  status.textContent = [warning, ...warnings].join(" ").trim();
-  const stop = new AbortController();
-  dialog.onclose = () => stop.abort();
-  form.onsubmit = (event) => {
-    event.preventDefault();
+export function showDocument(reading, choose, warning) {
+  let asked = reading.chosen;
+  /** @param {Reading} shown */
+  function show({ text, pages, warnings }) {
+    byId("document-text", HTMLElement).textContent =
+      text.length > MOST_SHOWN ? `${text.slice(0, MOST_SHOWN)}\n… Choose later pages to see them here.` : text;
+    form.hidden = pages === 1;
+    field.placeholder = pages ? `All ${counted(pages, "page")}` : "";
+    status.textContent = [warning(), ...warnings].join(" ").trim();
+  }
+  function apply() {
+    asked = field.value.trim();
     status.textContent = "Reading …";
-    readDocument(file, field.value.trim(), stop.signal).then(
-      (next) => showDocument(next, take, take(next)),
-      ({ message }) => status.replaceChildren(message),
+    const isLatest = () => form.onsubmit === submit;
+    choose(asked).then(
+      (next) => next && isLatest() && show(next),
+      ({ message }) => isLatest() && status.replaceChildren(message),
     );
-  };
-  if (!dialog.open) dialog.showModal();
+  }
+  /** @param {Event} event */
+  function submit(event) {
+    event.preventDefault();
+    apply();
+  }
+  const applyTyped = () => void (field.value.trim() !== asked && apply());
+  byId("document-title", HTMLElement).textContent = reading.file.name;
+  field.value = asked;
+  show(reading);
+  form.onsubmit = submit;
+  // The dialog tells of its closing only later, when Send may have been pressed.
+  byId("document-done", HTMLElement).onsubmit = applyTyped;
+  dialog.onclose = applyTyped;
+  dialog.showModal();
 }

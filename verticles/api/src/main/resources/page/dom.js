@@ -34,6 +34,41 @@ export function button(label, action, attributes = {}) {
   return made;
 }
 
+/** @param {string} name of a symbol in index.html */
+export function icon(name) {
+  const [made, use] = ["svg", "use"].map((tag) => document.createElementNS("http://www.w3.org/2000/svg", tag));
+  use.setAttribute("href", `#icon-${name}`);
+  made.setAttribute("aria-hidden", "true");
+  made.setAttribute("class", "icon");
+  made.append(use);
+  return made;
+}
+
+/**
+ * @param {HTMLElement} control
+ * @param {string} name of an icon
+ * @param {string} label for screen readers, and under the pointer
+ */
+export function showIcon(control, name, label) {
+  if (control.title === label) return;
+  control.title = label;
+  control.setAttribute("aria-label", label);
+  control.replaceChildren(icon(name));
+}
+
+/**
+ * @param {string} name of an icon
+ * @param {string} label
+ * @param {() => void} action
+ * @param {Record<string, string>} attributes
+ */
+export function iconButton(name, label, action, attributes = {}) {
+  const made = button("", action, attributes);
+  made.classList.add("quiet");
+  showIcon(made, name, label);
+  return made;
+}
+
 /**
  * Shows a button for each of these names. A button that is replaced would lose the focus, so its text changes instead.
  * @template {string} Name
@@ -50,18 +85,26 @@ export function showActions(row, actions, names) {
   while (row.children.length > shown.length) row.lastChild?.remove();
 }
 
-/** @param {string | (() => string)} text */
-export function copyButton(text, label = "Copy") {
-  const made = button(label, () => {
+/**
+ * @param {string | (() => string)} text
+ * @param {string} [label] without one, the button is an icon
+ */
+export function copyButton(text, label) {
+  /** @type {(name: string, words: string) => void} */
+  const show = (name, words) => (label ? made.replaceChildren(words) : showIcon(made, name, words));
+  const made = button("", () => {
     // navigator.clipboard does not exist on plain HTTP, which is how a phone reaches the swarm.
     const field = element("textarea", { readonly: "" }, typeof text === "string" ? text : text());
     made.after(field);
     field.select();
-    made.textContent = document.execCommand("copy") ? "Copied" : "Copy failed";
+    if (document.execCommand("copy")) show("check", "Copied");
+    else show("close", "Copy failed");
     field.remove();
     made.focus();
-    setTimeout(() => made.replaceChildren(label), 1500);
+    setTimeout(() => show("copy", label ?? "Copy"), 1500);
   });
+  made.classList.toggle("quiet", !label);
+  show("copy", label ?? "Copy");
   return made;
 }
 

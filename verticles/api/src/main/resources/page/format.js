@@ -11,7 +11,7 @@ export const rounded = (value) => value.toFixed(value > 0 && value < 10 ? 1 : 0)
  * @param {number} count
  * @param {string} noun
  */
-export const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
+export const counted = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 
 /** @param {(string | false | 0 | null | undefined)[]} facts those that are no text are left out */
 export const dotted = (...facts) => facts.filter(Boolean).join(" · ");
@@ -43,4 +43,13 @@ export function decoded(content) {
   } catch {
     return new TextDecoder("windows-1252").decode(content);
   }
+}
+
+/** @param {number} millis since the epoch; 0 if that is not known */
+export function period(millis, now = new Date()) {
+  const daysAgo = (/** @type {number} */ days) => +new Date(now.getFullYear(), now.getMonth(), now.getDate() - days);
+  if (millis >= daysAgo(0)) return "Today";
+  if (millis >= daysAgo(1)) return "Yesterday";
+  if (millis >= daysAgo(7)) return "Previous 7 days";
+  return millis < 1e11 ? "Earlier" : new Date(millis).toLocaleDateString("en", { month: "long", year: "numeric" });
 }

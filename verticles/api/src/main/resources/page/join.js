@@ -2,12 +2,11 @@
 
 import { deviceName } from "./device.js";
 import { byId } from "./dom.js";
-import { entrancePath, SPENT } from "./link.js";
+import { entrancePath, isOfSwarm, PROBE_MILLIS, SPENT, works } from "./link.js";
 import { load, save } from "./storage.js";
 
 /** @import { Entrance } from "./link.js" */
 
-const PROBE_MILLIS = 4000;
 const PAUSE_MILLIS = 1500;
 /** A device that has the certificate finds that out in this time, and is spared the choice. */
 const GLANCE_MILLIS = 400;
@@ -29,13 +28,6 @@ async function entrance() {
     await pause();
   }
 }
-
-/** @param {string} origin a browser does not tell whether its name or its certificate failed */
-const works = (origin) =>
-  fetch(origin, { method: "HEAD", mode: "no-cors", cache: "no-store", signal: AbortSignal.timeout(PROBE_MILLIS) }).then(
-    () => true,
-    () => false,
-  );
 
 /**
  * @param {string} secure
@@ -69,18 +61,36 @@ async function untilEncrypted(secure) {
   while (!(await works(secure))) await pause();
 }
 
+/** @param {string} lasting a phone that has just woken up may miss the first answer for that name */
+async function moveOnceFound(lasting) {
+  do await pause();
+  while (!(await isOfSwarm(lasting, ticket)));
+  if (byId("steps", HTMLElement).hidden) location.replace(`${lasting}/join#${ticket}`);
+}
+
 /** @param {Entrance} entrance */
-async function join({ secure, fingerprint }) {
+async function join({ lasting, secure, fingerprint }) {
   if (!secure && location.protocol === "https:") return location.replace(`./#join=${ticket}`);
+  // A device that has chats here joins here, and the chat then offers to move all of it.
+  const wasHere = (load("key") ?? load("origins")) !== null;
   const plain = byId("plain", HTMLAnchorElement);
   const encrypt = byId("encrypt", HTMLElement);
   plain.href = `./#join=${ticket}`;
   // This tap shows that a person is here, so the chat need not ask again.
   plain.addEventListener("click", () => save("tapped", ticket, "sessionStorage"));
   if (secure) {
-    const encrypted = untilEncrypted(secure).then(() => location.replace(`${secure}/#join=${ticket}`));
+    const encrypted = untilEncrypted(secure).then(() => {
+      if (wasHere && secure !== location.origin) save("moved", secure);
+      location.replace(`${secure}/#join=${ticket}`);
+    });
     encrypt.addEventListener("click", () => showSteps(secure, fingerprint));
     await Promise.race([encrypted, new Promise((resolve) => setTimeout(resolve, GLANCE_MILLIS))]);
+  }
+  if (location.protocol === "http:" && lasting !== location.origin) {
+    const lasts = lasting && (await isOfSwarm(lasting, ticket));
+    if (lasts && !wasHere) return location.replace(`${lasting}/join#${ticket}`);
+    byId("one-machine", HTMLElement).hidden = Boolean(lasts);
+    if (lasting && !lasts && !wasHere) moveOnceFound(lasting);
   }
   tell("");
   byId("encryption", HTMLElement).hidden = !secure;
@@ -97,20 +107,13 @@ async function encryptLater({ secure, fingerprint }) {
   tell("This device can encrypt now.");
   byId("steps", HTMLElement).hidden = true;
   move.hidden = false;
-  move.addEventListener("click", () =>
-    moveTo(secure).then(
-      () => {
-        save("moved", secure);
-        location.replace(secure);
-      },
-      ({ message }) => tell(message),
-    ),
-  );
+  move.addEventListener("click", () => moveTo(secure).catch(({ message }) => tell(message)));
 }
 
 async function begin() {
   if (location.search === "?move") {
     await (await import("./move.js")).receive();
+    close(); // The tab that has opened this one goes on at this address.
     return location.replace("./");
   }
   const found = await entrance();
@@ -120,6 +123,14 @@ async function begin() {
   if (found.link_is_open !== false) return join(found);
   // Who has joined comes back by the same link.
   if (hasJoined) return location.replace("./");
+  // The key may lie under the swarm's name. A spent ticket is no secret.
+  if (
+    location.protocol === "http:" &&
+    found.lasting &&
+    found.lasting !== location.origin &&
+    (await works(found.lasting))
+  )
+    return location.replace(`${found.lasting}/join#${ticket}`);
   tell(SPENT);
   if (found.secure && (await works(found.secure))) location.replace(`${found.secure}/#join=${ticket}`);
 }

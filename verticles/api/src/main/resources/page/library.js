@@ -1,16 +1,16 @@
 // The dialog in which models are pulled, unloaded and deleted.
 
 import { ask, events, lookUp, reasonOf } from "./api.js";
-import { button, byId, element, update } from "./dom.js";
+import { button, byId, element, iconButton, update } from "./dom.js";
 import { bytes, dotted, percent, sentence } from "./format.js";
 import { proof } from "./key.js";
-import { mayChange, models, store } from "./models.js";
+import { mayChange, models, store, writes } from "./models.js";
 import { me } from "./person.js";
 
 /**
  * @import { Disk, Stored } from "./models.js"
  * @typedef {{name: string, size: number, licence: string, fits?: boolean, fit?: string, speed?: string, embeds?: boolean, capabilities?: string[]}} Offer
- * @typedef {{name: string, size: number, purpose: string, good_for: string, facts: string}} Pick
+ * @typedef {{name: string, size: number, purpose: string, good_for: string, facts: string, abler?: ?Pick}} Pick
  * @typedef {{status?: string, completed?: number, total?: number}} Progress
  */
 
@@ -30,11 +30,18 @@ export class Library {
   #picks = [];
   /** @type {Map<string, Progress>} The pulls that this tab began. The swarm's list tells of the others. */
   #pulls = new Map();
+  /** @type {Set<string>} The models whose figures are shown. */
+  #unfolded = new Set();
   #refresh;
+  #chatWith;
 
-  /** @param {() => void} refresh asks for the models again */
-  constructor(refresh) {
+  /**
+   * @param {() => void} refresh asks for the models again
+   * @param {(model: string) => void} chatWith
+   */
+  constructor(refresh, chatWith) {
     this.#refresh = refresh;
+    this.#chatWith = chatWith;
     for (const each of [opener, byId("first-model", HTMLElement)]) each.addEventListener("click", () => this.#open());
     field.addEventListener("input", () => this.show());
     form.addEventListener("submit", (event) => {
@@ -46,7 +53,7 @@ export class Library {
   show() {
     const [pull] = this.#pulls.values();
     opener.hidden = !store;
-    opener.textContent = dotted("Models", pull?.total && percent((pull.completed ?? 0) / pull.total));
+    opener.children[1].textContent = dotted("Models", pull?.total && percent((pull.completed ?? 0) / pull.total));
     if (!store || !dialog.open) return;
     form.hidden = !mayChange();
     byId("models-fixed", HTMLElement).hidden = mayChange();
@@ -99,10 +106,11 @@ export class Library {
   }
 
   /** @param {Pick} pick */
-  #recommendation({ name, purpose, good_for, facts }) {
+  #recommendation({ name, purpose, good_for, facts, abler }) {
     const choice = this.#choice(name, `${purpose}: ${name}`);
     choice.append(element("small", {}, good_for), element("small", {}, facts));
-    return element("li", {}, choice);
+    const slower = abler ? this.#choice(abler.name, `Slower, but better: ${abler.name}`) : "";
+    return element("li", {}, choice, slower);
   }
 
   /** @param {Offer} offer */
@@ -127,20 +135,31 @@ export class Library {
     else if (stored) {
       const kinds = model?.trained_for?.filter((each) => !["completion", "insert"].includes(each)) ?? [];
       const reason = stored.reason || model?.reason;
-      const lines = [
+      const brief = dotted(stored.state === "ready" ? model?.state : stored.state, stored.size && bytes(stored.size));
+      const figures = [
         dotted(
-          stored.state === "ready" ? model?.state : stored.state,
-          stored.size && bytes(stored.size),
           model?.meta?.quantization.split("/")[0],
           model?.context_length && `context ${model.context_length.toLocaleString("en")}`,
           ...kinds,
         ),
-        reason ? sentence(reason) : stored.missing.length ? `Switch on ${stored.missing.join(", ")}.` : "",
         ...stored.disks.map(onDisk),
       ];
-      facts.append(...lines.map((line) => element("small", {}, line)));
+      const details = element(
+        "details",
+        this.#unfolded.has(name) ? { open: "" } : {},
+        element("summary", {}, brief),
+        ...figures.map((line) => element("small", {}, line)),
+      );
+      details.addEventListener("toggle", () => (details.open ? this.#unfolded.add(name) : this.#unfolded.delete(name)));
+      const wrong = reason ? sentence(reason) : stored.missing.length ? `Switch on ${stored.missing.join(", ")}.` : "";
+      facts.append(details, element("small", {}, wrong));
     }
-    const actions = stored ? this.#actions(stored, model?.state === "loaded") : [];
+    const actions = stored ? [...this.#actions(stored, model?.state === "loaded")] : [];
+    const chat = () => {
+      dialog.close();
+      this.#chatWith(name);
+    };
+    if (model && writes(model) && !pull) actions.unshift(button("Chat", chat, { "aria-label": `Chat with ${name}` }));
     return [element("b", {}, name), facts, element("div", { class: "actions" }, ...actions)];
   }
 
@@ -157,14 +176,17 @@ export class Library {
         return ask("api/delete", undefined, { model: name, sources_only }, "DELETE");
       });
     if (isLoaded && me?.may_manage)
-      yield offer("Unload", () => this.#attempt(() => ask("api/generate", undefined, { model: name, keep_alive: 0 })));
+      yield iconButton("unload", `Unload ${name}`, () =>
+        this.#attempt(() => ask("api/generate", undefined, { model: name, keep_alive: 0 })),
+      );
     if (!mayChange()) return;
     // An address is listed without its query, and may need the terminal's rights.
     if (state === "failed" && !name.includes("://")) yield offer("Retry", () => this.#pull(name));
     if (state === "ready" && disks.some((disk) => disk.source_bytes))
       yield offer("Free safetensors", () => remove(true));
     const question = `Delete ${name} on all machines? Files that Shoal did not write stay.`;
-    yield offer(state === "pulling" ? "Cancel" : "Delete", () => confirm(question) && remove(false));
+    const end = () => confirm(question) && remove(false);
+    yield state === "pulling" ? offer("Cancel", end) : iconButton("delete", `Delete ${name}`, end);
   }
 
   /** @param {string} model */

@@ -1,15 +1,45 @@
-// Asks whether a person's link can still be used. Only its hash travels, since the connection may not be encrypted.
+// What a device asks without a key: whether its link can still be used, and where the swarm can be reached. Of a secret only hashes
+// travel, since the connection may not be encrypted.
 
-/** @typedef {{secure: ?string, fingerprint: ?string, link_is_open?: boolean}} Entrance */
+/** @typedef {{lasting?: ?string, secure: ?string, fingerprint: ?string, link_is_open?: boolean}} Entrance */
 
 export const SPENT = "This link has been used, or is older than a day. Ask whoever runs Shoal for a new link.";
 
 /** @param {?string} ticket */
 export const entrancePath = (ticket) => `v1/shoal/entrance${ticket ? `?link=${sha256(ticket.toLowerCase())}` : ""}`;
 
+/** A name that ends in .local takes some resolvers two seconds. */
+export const PROBE_MILLIS = 4000;
+
+/** @param {string} origin a browser does not tell whether its name or its certificate failed */
+export const works = (origin) =>
+  fetch(origin, { method: "HEAD", mode: "no-cors", cache: "no-store", signal: AbortSignal.timeout(PROBE_MILLIS) }).then(
+    () => true,
+    () => false,
+  );
+
+/**
+ * Whether a machine of this swarm answers there. Without a certificate it shows that by knowing the secret's hash.
+ * @param {string} origin
+ * @param {string} secret a ticket or a key
+ */
+export async function isOfSwarm(origin, secret) {
+  if (origin.startsWith("https:")) return works(origin);
+  const hash = sha256(secret.toLowerCase());
+  const nonce = Array.from(crypto.getRandomValues(new Uint8Array(16)), (each) => (each % 16).toString(16)).join("");
+  try {
+    const answer = await fetch(`${origin}/v1/shoal/entrance?challenge=${hash.slice(-8)}${nonce}`, {
+      signal: AbortSignal.timeout(PROBE_MILLIS),
+    });
+    return (await answer.json()).proofs.includes(sha256(nonce + hash.slice(0, 32))) === true;
+  } catch {
+    return false;
+  }
+}
+
 /**
  * SHA-256 (FIPS 180-4). Browsers offer theirs only to encrypted pages.
- * @param {string} text ASCII; no ticket is longer than the 55 characters that count
+ * @param {string} text ASCII; no ticket or key is longer than the 55 characters that count
  */
 function sha256(text) {
   /** @type {number[]} */

@@ -80,7 +80,7 @@ export function check() {
 
 /**
  * Sends no key. A browser lets the page read the answer only if that server takes this origin for one of its swarm's,
- * so a device that has since got a machine's address is not mistaken for it.
+ * so a printer that has since got a machine's address is not mistaken for it.
  * @param {string} address
  */
 async function probe(address) {

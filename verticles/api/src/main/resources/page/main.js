@@ -1,11 +1,12 @@
 // Connects the page's parts.
 
+import { followAddress } from "./address.js";
 import { announceTo } from "./announce.js";
 import { followPending, pendingIn } from "./answers.js";
 import { Chat } from "./chat.js";
 import * as conversations from "./conversations.js";
 import { showsDetails } from "./details.js";
-import { button, byId, element, update } from "./dom.js";
+import { button, byId, element, showIcon, update } from "./dom.js";
 import { follow } from "./feed.js";
 import { keepEngine } from "./fetching.js";
 import { sentence } from "./format.js";
@@ -17,7 +18,7 @@ import { Library } from "./library.js";
 import { isAlone, others } from "./machine-choice.js";
 import { followMembers } from "./members.js";
 import { Menu } from "./menu.js";
-import { chosenModel, followModels, NOT_LOADED, store } from "./models.js";
+import { choose, chosenModel, followModels, NOT_LOADED, store } from "./models.js";
 import { followPeople } from "./people.js";
 import { askForKey, followPerson, isJoining, keyProblem } from "./person.js";
 import { followRequests } from "./requests.js";
@@ -41,13 +42,19 @@ const SEARCHING = {
 /** A model that is loading is not ready, which is worth a warning only if it lasts. */
 const LOADING_MILLIS = 15_000;
 
-const views = byId("views", HTMLElement).querySelectorAll("button");
 const fold = byId("fold", HTMLElement);
 /** @type {Chat} */
-const chat = new Chat(currentSettings, () => menu.show());
+const chat = new Chat(
+  currentSettings,
+  () => menu.show(),
+  () => refreshModels(),
+);
 const menu = new Menu(chat, open);
-const refreshModels = followModels(showChosenModel);
-const library = new Library(refreshModels);
+const refreshModels = followModels(chat, showChosenModel);
+const library = new Library(refreshModels, (model) => {
+  open("");
+  choose(model);
+});
 const reconnect = follow(() => chosenModel()?.id ?? "", showFeed);
 /** @type {string | undefined} */
 let followed;
@@ -58,13 +65,12 @@ let untroubledAt = 0;
 /** @param {string} name of the one part that a narrow screen shows */
 function showView(name) {
   document.body.dataset.view = name;
-  for (const view of views) view.ariaPressed = String(view.value === name);
 }
 
 /** @param {boolean} folded */
 function foldSwarm(folded) {
   document.body.classList.toggle("folded", folded);
-  fold.textContent = folded ? "Show swarm" : "Hide swarm";
+  showIcon(fold, "swarm", folded ? "Show swarm" : "Hide swarm");
   save("folded", folded ? "" : null);
 }
 
@@ -136,6 +142,7 @@ restoreSettings();
 followKeeping();
 copyNews.addEventListener("change", () => isAlone && showProblem(absence()));
 followMembers();
+followAddress();
 offerGpu();
 followPeople();
 followRequests();
@@ -145,7 +152,8 @@ followPerson(() => {
 });
 foldSwarm(load("folded") !== null);
 fold.addEventListener("click", () => foldSwarm(!document.body.classList.contains("folded")));
-for (const view of views) view.addEventListener("click", () => showView(view.value));
+for (const each of byId("bar", HTMLElement).querySelectorAll("[data-view]"))
+  each.addEventListener("click", () => showView(each.getAttribute("data-view") ?? ""));
 const wanted = location.hash.slice(1);
 conversations.loaded.then(() => {
   byId("menu-status", HTMLElement).replaceChildren();

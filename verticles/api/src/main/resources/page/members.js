@@ -2,9 +2,8 @@
 
 import { ask, lookUp, reasonOf, repeat } from "./api.js";
 import { byId, copyButton, element, update } from "./dom.js";
-import { showFolded } from "./folded-list.js";
-import { dotted } from "./format.js";
 import { isPersonal } from "./key.js";
+import { listMembers } from "./machine-list.js";
 import { qrCode } from "./qr.js";
 
 /**
@@ -16,6 +15,13 @@ import { qrCode } from "./qr.js";
 
 const REFRESH_MILLIS = 5000;
 const MOST_NAMED = 3;
+/** @type {Record<string, string>} */
+const ROLES = {
+  owner: "It has founded the swarm.",
+  standby: "It computes, and takes over when another machine is off.",
+  compute: "It computes when it is needed.",
+  ask: "It only asks.",
+};
 const LOCAL_ONLY = "This swarm listens on loopback, so only this machine can join. Start it without --listen-addr.";
 
 const dialog = byId("invite-dialog", HTMLDialogElement);
@@ -55,23 +61,15 @@ function show(roster) {
     byId("troubles", HTMLElement),
     troubles(roster).map((line) => element("li", {}, line)),
   );
-  showFolded(
-    byId("members", HTMLElement),
-    byId("other-members", HTMLDetailsElement),
-    roster.members.map(({ name, role, online }) => {
-      const state = online ? "online" : "off";
-      const isNeeded = roster.copies?.some(({ lost_with }) => lost_with.includes(name));
-      return {
-        item: element(
-          "li",
-          { "data-online": String(online) },
-          element("b", { class: "dot" }, name),
-          element("small", {}, dotted(role, name === roster.machine ? "this one" : state)),
-          ...holdings(roster, name, role).map((line) => element("small", { class: "holding" }, line)),
-        ),
-        alike: name === roster.machine || role === "owner" || isNeeded ? "" : state,
-      };
-    }),
+  listMembers(
+    roster.members.map(({ name, role, online }) => ({
+      name,
+      role,
+      isOn: online,
+      isHere: name === roster.machine,
+      isNeeded: Boolean(roster.copies?.some(({ lost_with }) => lost_with.includes(name))),
+      lines: [ROLES[role] ?? role, ...holdings(roster, name, role)],
+    })),
   );
 }
 
@@ -112,7 +110,7 @@ function holdings({ members, copies = [] }, name, role) {
 /** @param {Invitation} invitation */
 function showInvitation({ code, qr, local_only, line, powershell_line, install_trouble }) {
   const command = `shoal join ${code}`;
-  const copy = copyButton(command);
+  const copy = copyButton(command, "Copy");
   form.hidden = true;
   result.replaceChildren(
     qrCode(qr, "The invitation as a QR code"),

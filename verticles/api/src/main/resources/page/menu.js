@@ -3,7 +3,8 @@
 import { answerIn, drop, pendingIn } from "./answers.js";
 import { exportAll, exportOne, importAll } from "./backup.js";
 import * as conversations from "./conversations.js";
-import { button, byId, element, update } from "./dom.js";
+import { button, byId, element, iconButton, update } from "./dom.js";
+import { period } from "./format.js";
 
 /** @import { Conversation } from "./conversations.js" */
 
@@ -30,7 +31,7 @@ export class Menu {
     byId("export-all", HTMLElement).addEventListener("click", () => exportAll(conversations.all()));
     byId("import", HTMLElement).addEventListener("click", () => picker.click());
     picker.addEventListener("change", () => this.#import());
-    byId("new-chat", HTMLElement).addEventListener("click", () => open(""));
+    for (const each of document.querySelectorAll(".new-chat")) each.addEventListener("click", () => open(""));
   }
 
   async #import() {
@@ -57,12 +58,21 @@ export class Menu {
     byId("export-all", HTMLButtonElement).disabled = !all.length;
     search.hidden = !all.length && !words;
     byId("not-found", HTMLElement).hidden = !words || found.length > 0;
-    update(
-      byId("conversations", HTMLElement),
-      found.map((each) =>
-        this.#entry(each.id, conversations.titleOf(each), Boolean(answerIn(each.id) ?? pendingIn(each))),
-      ),
-    );
+    /** @type {Map<string, HTMLElement[]>} */
+    const periods = new Map();
+    for (const each of found) {
+      const name = period(each.changed);
+      const entries = periods.get(name) ?? [];
+      entries.push(this.#entry(each.id, conversations.titleOf(each), Boolean(answerIn(each.id) ?? pendingIn(each))));
+      periods.set(name, entries);
+    }
+    const list = byId("conversations", HTMLElement);
+    for (const [i, [name, entries]] of [...periods].entries()) {
+      const part = list.children[i] ?? list.appendChild(element("div", {}, element("h2"), element("ul")));
+      update(part.children[0], [new Text(name)]);
+      update(part.children[1], entries);
+    }
+    while (list.children.length > periods.size) list.lastChild?.remove();
     const { id, messages } = this.#chat.conversation;
     if (!location.hash.startsWith("#join="))
       history.replaceState(null, "", messages.length ? `#${id}` : location.pathname);
@@ -92,16 +102,14 @@ export class Menu {
       "li",
       { "data-id": id },
       button(title, () => this.#open(id), { "aria-current": String(isOpen) }),
-      button("×", remove, { "aria-label": `Delete ${title}` }),
+      ...(isOpen
+        ? [
+            iconButton("edit", "Rename", rename),
+            iconButton("export", "Export", () => exportOne(this.#chat.conversation)),
+          ]
+        : []),
+      iconButton("delete", `Delete ${title}`, remove),
       isAnswering && !isOpen ? element("small", { class: "answering" }, "is being answered …") : "",
-      isOpen
-        ? element(
-            "small",
-            {},
-            button("Rename", rename),
-            button("Export", () => exportOne(this.#chat.conversation)),
-          )
-        : "",
     );
   }
 }

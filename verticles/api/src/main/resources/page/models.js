@@ -30,7 +30,10 @@ const dialog = byId("models-dialog", HTMLDialogElement);
 export let models = [];
 /** @type {Store | undefined} A role's process has none. */
 export let store;
+/** The model of a new chat. */
 let wanted = load("model") ?? "";
+/** @type {() => string | undefined} */
+let ofChat = () => undefined;
 /** Why the list of models is not known; empty once it is. */
 let unlisted = "Asking for the models …";
 
@@ -49,6 +52,7 @@ function choices() {
 export function chosenModel() {
   const writers = choices();
   return (
+    writers.find(({ id }) => id === ofChat()) ??
     writers.find(({ id }) => id === wanted) ??
     writers.find(({ file }) => file === wanted) ??
     writers.find(({ state }) => state !== NOT_LOADED) ??
@@ -56,30 +60,45 @@ export function chosenModel() {
   );
 }
 
+/** Fires "change" when the user picks a model. */
+const choiceNews = new EventTarget();
+
+/** @param {string} id becomes the model of the open chat, and of new ones */
+export function choose(id) {
+  wanted = id;
+  save("model", id);
+  choiceNews.dispatchEvent(new Event("change"));
+}
+
 /**
+ * @param {{model: string | undefined}} chat the open one
  * @param {() => void} onChange
- * @returns {() => void} asks again at once
+ * @returns {() => void} shows what is known, and asks again at once
  */
-export function followModels(onChange) {
-  picker.addEventListener("change", () => {
-    wanted = picker.value;
-    save("model", wanted);
-    show();
-    onChange();
+export function followModels(chat, onChange) {
+  ofChat = () => chat.model;
+  picker.addEventListener("change", () => choose(picker.value));
+  choiceNews.addEventListener("change", () => {
+    chat.model = wanted;
   });
-  for (const news of [wayNews, copyNews])
+  for (const news of [choiceNews, wayNews, copyNews])
     news.addEventListener("change", () => {
       show();
       onChange();
     });
   show();
-  return repeat(REFRESH_MILLIS, async () => {
+  const again = repeat(REFRESH_MILLIS, async () => {
     unlisted = await refresh().then(() => "", reasonOf);
     // The choice must not change under the user when another model is loaded.
-    if (!isAlone) wanted = chosenModel()?.id ?? wanted;
+    if (!isAlone && !ofChat()) wanted = chosenModel()?.id ?? wanted;
     show();
     onChange();
   });
+  return () => {
+    show();
+    onChange();
+    again();
+  };
 }
 
 async function refresh() {
@@ -107,7 +126,7 @@ async function refresh() {
 }
 
 /** @param {string} id the type of its weights is shown to those who only chat where it tells two models apart */
-function label(id) {
+export function label(id) {
   const short = (/** @type {string} */ name) => name.replace(/([-_.:](i?q\d\w*|b?f\d\d))?(\.gguf)?$/i, "");
   return worded(models.filter((each) => short(each.id) === short(id)).length > 1 ? id : short(id), id);
 }
@@ -127,6 +146,9 @@ function show() {
   state.hidden = !chosen;
   state.textContent = chosen?.state ?? "";
   state.dataset.online = String(chosen?.ready);
+  const own = ofChat();
+  byId("other-model", HTMLElement).textContent =
+    own && chosen && own !== chosen.id && !isAlone ? `${label(own)} is gone, so ${label(chosen.id)} answers.` : "";
   byId("hint", HTMLElement).textContent = hint(chosen);
   byId("first-model", HTMLElement).hidden = Boolean(chosen) || !mayChange();
 }

@@ -1,45 +1,72 @@
-// A browser keeps the encrypted address's storage apart. So the unencrypted page opens that address, and hands its key and chats over.
+// A browser keeps each address's storage apart. So the page opens a better address, and hands its key and chats over.
 
 import { exported, importAll } from "./backup.js";
 import * as conversations from "./conversations.js";
 import { load, save } from "./storage.js";
 
-const SETTINGS = ["key", "model", "system", "theme", "details"];
+/** Earlier versions read the first five by their place. */
+const SETTINGS = "key model system theme details temperature top_k top_p min_p repeat_penalty num_ctx".split(" ");
+
+/** @param {import("./conversations.js").Conversation} conversation */
+const stamp = ({ id, changed }) => `${id}@${changed}`;
+
+/** Too short to be of use once the key is forgotten. */
+const keyStamp = () => load("key")?.slice(-6) ?? "";
 
 /**
- * Call it on a tap, since it opens a window. What is here stays.
- * @param {string} secure an origin
- * @returns {Promise<void>} resolves once all has arrived
+ * @param {string} target an origin
+ * @returns {Set<string>} the stamps of the key and of the conversations that have gone there
  */
-export function moveTo(secure) {
-  const other = open(`${secure}/join?move`);
+const sentTo = (target) => new Set(load(`sent-${target}`)?.split(" "));
+
+/**
+ * What has gone once is not sent again, since it may have been deleted there.
+ * @param {string} target
+ */
+export async function unsent(target) {
+  await conversations.loaded;
+  const sent = sentTo(target);
+  return { key: !sent.has(keyStamp()), chats: conversations.all().filter((each) => !sent.has(stamp(each))) };
+}
+
+/**
+ * Call it on a tap, since it opens a window. What is here stays, and this tab goes there once all has arrived.
+ * @param {string} target an origin
+ * @returns {Promise<void>}
+ */
+export function moveTo(target) {
+  const other = open(`${target}/join?move`);
+  /** @type {string[]} */
+  let stamps = [];
   return new Promise((resolve, reject) => {
     if (!other) return reject(new Error("Allow this page to open a window, and try again."));
     addEventListener("message", async ({ source, origin, data }) => {
-      if (source !== other || origin !== new URL(secure).origin) return;
-      if (data === "moved") return resolve();
-      await conversations.loaded;
+      if (source !== other || origin !== new URL(target).origin) return;
+      if (data === "moved") {
+        save(`sent-${target}`, [keyStamp(), ...stamps].join(" "));
+        save("moved", target);
+        return resolve(location.replace(target));
+      }
+      const { chats } = await unsent(target);
+      stamps = conversations.all().map(stamp);
       // An export leaves out the answers that the swarm still keeps.
-      const pending = conversations
-        .all()
-        .map(({ id, messages }) => [id, messages.at(-1)?.pending])
-        .filter(([, each]) => each);
-      other.postMessage(
-        { pending, settings: SETTINGS.map((name) => load(name)), chats: exported(conversations.all()) },
-        secure,
-      );
+      const pending = chats.map(({ id, messages }) => [id, messages.at(-1)?.pending]).filter(([, each]) => each);
+      other.postMessage({ pending, settings: SETTINGS.map((name) => load(name)), chats: exported(chats) }, target);
     });
   });
 }
 
 /** Any site can open this page, so only the swarm's own unencrypted page is listened to. */
 export async function receive() {
-  if (!opener) throw new Error("Go back to the chat, and choose Encrypt your chats in its menu.");
+  if (!opener) throw new Error("Go back to the chat, and begin the move there.");
   const { data, origin } = await new Promise((resolve) => {
     addEventListener("message", (event) => event.source === opener && resolve(event));
     opener.postMessage("ready", "*");
   });
-  const asked = await fetch("v1/shoal/origins", { headers: { Authorization: `Bearer ${data.settings[0]}` } });
+  /** @param {?string} key */
+  const askWith = (key) =>
+    fetch(`v1/shoal/origins?${new URLSearchParams({ from: origin })}`, { headers: { Authorization: `Bearer ${key}` } });
+  const asked = await askWith(data.settings[0]);
   if (!asked.ok) throw new Error("This device needs a new link. Ask whoever runs Shoal.");
   if (new URL(origin).hostname !== location.hostname && !(await asked.json()).plain?.includes(origin))
     throw new Error(`Chats cannot come from ${origin}. Use Export all there, and Import here.`);
@@ -51,6 +78,7 @@ export async function receive() {
     last.pending = pending;
     await conversations.keep(moved);
   }
-  for (const [i, name] of SETTINGS.entries()) save(name, load(name) ?? data.settings[i]);
+  for (const [i, name] of SETTINGS.entries()) save(name, load(name) ?? data.settings[i] ?? null);
+  if (!(await askWith(load("key"))).ok) save("key", data.settings[0]);
   opener.postMessage("moved", origin);
 }

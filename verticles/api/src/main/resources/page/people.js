@@ -127,7 +127,7 @@ function askForRights(name, dailyTokens, mayManage, save) {
 
 /** @param {Link} made */
 function showLink({ name, link, qr, local_only, fingerprint, trouble }) {
-  const copy = copyButton(link);
+  const copy = copyButton(link, "Copy");
   form.hidden = true;
   result.replaceChildren(
     qrCode(qr, `The link for ${name} as a QR code`),

@@ -96,9 +96,6 @@ export function followPerson(onChange) {
       async (answer) => (await answer.json()).link_is_open === false && goOnWithoutLink(),
       console.warn,
     );
-  // Its chats have moved to the encrypted address. If that fails, the old ones are still here.
-  const secure = ticket ? null : load("moved");
-  if (secure) fetch(secure, { method: "HEAD", mode: "no-cors" }).then(() => location.replace(secure), console.warn);
 }
 
 function show() {

@@ -34,6 +34,7 @@ const PLAIN_REFUSALS = {
  */
 export async function write(answer) {
   const { history, reply, signal } = answer;
+  reply.model = answer.settings.model.id;
   try {
     if (!reply.pending) await byPeers(answer);
     if (!reply.complete && !(await unlessDeviceTakesOver(answer))) await onDevice(answer);
@@ -126,6 +127,7 @@ async function onDevice(answer) {
   const who = `${begun ? "This device went on" : "This device answers"} with ${model.id}.`;
 
   reply.note = who;
+  reply.model = model.id;
   answer.awaits("Loading the model");
   // Another model cannot go on with half a thought.
   if (!begun) reply.thought = undefined;

@@ -1,24 +1,28 @@
-// The swarm's panel: the ring, and a card for each machine.
+// The swarm's panel: the ring, and what each machine does for the chosen model.
 
 import { lookUp } from "./api.js";
 import { byId, element, update } from "./dom.js";
-import { showFolded } from "./folded-list.js";
 import { bytes, counted, dotted, percent, rounded, sentence } from "./format.js";
+import { listWork } from "./machine-list.js";
 import { ring } from "./ring.js";
 
 /** @import { Experts, Group, Layers, Machine, Member, Swarm, Transfer } from "./feed.js" */
 
 const HUES = 6;
 /** @type {Record<string, string>} */
-const SOURCES = { rendezvous: "rendezvous", peers: "peers", http: "web", local: "own disk" };
+const SOURCES = {
+  rendezvous: "from the owner's machine",
+  peers: "from other machines",
+  http: "from the web",
+  local: "from its own disk",
+};
 /** @type {Map<string, string>} A node keeps its colour when others come and go. */
 const hues = new Map();
 
 /** @type {Record<string, string>} What a helper without a share does. */
 const IDLE_HELPER = { waiting: "no share at present", fetching: "fetches its rows" };
 
-const list = byId("machines", HTMLElement);
-const others = byId("other-machines", HTMLDetailsElement);
+const overview = byId("state", HTMLElement);
 const panel = byId("swarm", HTMLElement);
 panel.tabIndex = 0; // It may hold no control, and must still scroll by keyboard.
 
@@ -49,8 +53,9 @@ const helped = (id, { groups = [] }) =>
 export function showNoPipeline(model) {
   panel.className = "resting";
   reading.hidden = true;
-  showFolded(list, others, []);
-  byId("summary", HTMLElement).textContent = model
+  listWork([]);
+  byId("summary", HTMLElement).textContent = "A model is loaded when somebody asks it.";
+  overview.textContent = model
     ? model.reason
       ? sentence(model.reason)
       : `${model.id} is ${model.state}.`
@@ -97,14 +102,11 @@ export function showSwarm(swarm) {
     if (role === "node" && !hues.has(id)) hues.set(id, String(hues.size % HUES));
   }
   update(byId("ring", SVGElement), ring(swarm, hue));
-  showFolded(
-    list,
-    others,
-    machines.map((machine) => ({
-      item: card(machine, swarm),
-      alike: ["serving", "barred"].includes(machine.state) ? "" : machine.state,
-    })),
-  );
+  listWork(machines.map((machine) => workOf(machine, swarm)));
+  const working = machines.filter(({ state }) => state === "serving" || state === "helping").length;
+  overview.textContent = swarm.ready
+    ? `${swarm.generations ? "Answering" : "Ready"} on ${counted(working, "machine")}`
+    : "Not ready";
   byId("summary", HTMLElement).textContent = dotted(
     swarm.layers && counted(swarm.layers, "layer"),
     counted(swarm.generations, "request"),
@@ -116,26 +118,29 @@ export function showSwarm(swarm) {
 /**
  * @param {Machine} machine
  * @param {Swarm} swarm
+ * @returns {import("./machine-list.js").Work}
  */
-function card(machine, swarm) {
+function workOf(machine, swarm) {
   const { id, name, role, state, layers, host, cores, kernels } = machine;
-  const made = element(
-    "li",
-    { class: "machine", "data-state": state, "data-hue": hue(id) },
-    element("b", { class: "dot", title: `${id.slice(0, 8)} at ${host}` }, name || role),
-    " ",
-    // A role that runs from a profile has no name.
-    element("code", {}, name ? (id === swarm.coordinator && state !== "lost" ? "coordinates" : "") : id.slice(0, 8)),
-    " ",
-    element("span", { class: "state" }, state),
-  );
+  /** @type {HTMLElement[]} */
+  const glance = [];
+  const figures = [
+    element(
+      "small",
+      {},
+      dotted(`${id.slice(0, 8)} at ${host}`, id === swarm.coordinator && state !== "lost" && "coordinates"),
+    ),
+  ];
+  const strain = dotted(machine.on_battery && "on battery", machine.in_use && "in use");
+  // A role that runs from a profile has no name.
+  const work = { name: name || `${role} ${id.slice(0, 8)}`, state, hue: hue(id), strain, glance, figures };
   // An older coordinator tells of no liars.
   const lie = swarm.liars?.find(({ node }) => node === id);
-  if (lie) made.append(element("small", { class: "lie" }, `It ${lie.charge}. Evidence: ${lie.evidence}`));
-  if (state === "lost" || state === "barred") return made;
+  if (lie) glance.push(element("small", { class: "lie" }, `It ${lie.charge}. Evidence: ${lie.evidence}`));
+  if (state === "lost" || state === "barred") return work;
   if (role !== "node") {
-    made.append(...ways(id, swarm));
-    return made;
+    figures.push(...ways(id, swarm));
+    return work;
   }
   const stages = swarm.stages.filter(({ node }) => node === id);
   const ranges = stages.length ? stages.map((stage) => stage.layers) : layers;
@@ -146,13 +151,16 @@ function card(machine, swarm) {
     1,
     stages.reduce((sum, stage) => sum + stage.busy, 0),
   );
-  made.append(
-    element("small", {}, dotted(host, counted(cores, "core"), `${kernels} kernels`)),
+  if (shown.length)
+    glance.push(
+      bar(
+        swarm.layers,
+        shown.map(([first, last]) => ({ hue: hue(id), from: first, size: last + 1 - first })),
+      ),
+    );
+  figures.push(
+    element("small", {}, dotted(counted(cores, "core"), `${kernels} kernels`)),
     means(machine),
-    bar(
-      swarm.layers,
-      shown.map(([first, last]) => ({ hue: hue(id), from: first, size: last + 1 - first })),
-    ),
     ...helps.map(({ group, member }) => helping(group, member, swarm)),
     element(
       "small",
@@ -164,13 +172,16 @@ function card(machine, swarm) {
       ),
     ),
   );
-  for (const { experts } of stages) if (experts) made.append(paging(experts));
-  for (const group of swarm.groups ?? []) if (group.members[0].node === id) made.append(together(group, swarm));
-  if (swarm.excluded?.includes(id)) made.append(element("small", {}, "kept out of groups after a false result"));
-  made.append(...ways(id, swarm));
+  for (const { experts } of stages) if (experts) figures.push(paging(experts));
+  for (const group of swarm.groups ?? []) if (group.members[0].node === id) figures.push(together(group, swarm));
+  if (swarm.excluded?.includes(id)) figures.push(element("small", {}, "kept out of groups after a false result"));
+  figures.push(...ways(id, swarm));
   const transfers = swarm.transfers.filter(({ node }) => node === id);
-  if (transfers.length) made.append(progress(transfers));
-  return made;
+  if (transfers.length) figures.push(progress(transfers));
+  const share =
+    transfers.reduce((sum, each) => sum + each.verified_bytes, 0) / transfers.reduce((sum, each) => sum + each.size, 0);
+  if (share < 1) glance.push(element("small", {}, `fetching its part: ${percent(share)}`));
+  return work;
 }
 
 /**
@@ -178,15 +189,13 @@ function card(machine, swarm) {
  *
  * @param {Machine} machine
  */
-function means({ memory_bytes, used_bytes, tokens_per_second_alone, on_battery, in_use }) {
+function means({ memory_bytes, used_bytes, tokens_per_second_alone }) {
   return element(
     "small",
     { class: "means" },
     dotted(
-      memory_bytes ? `${bytes(used_bytes ?? 0)} of ${bytes(memory_bytes)}` : "",
+      memory_bytes ? `${bytes(used_bytes ?? 0)} of ${bytes(memory_bytes)} used` : "",
       tokens_per_second_alone ? `${rounded(tokens_per_second_alone)} tokens/s alone` : "",
-      on_battery ? "on battery" : "",
-      in_use ? "in use" : "",
     ),
   );
 }
@@ -285,7 +294,7 @@ function progress(transfers) {
       ? dotted(`fetching ${bytes(verified)} of ${bytes(size)}`, left && `${left} s left`)
       : `fetched ${bytes(size)}`;
   const legend = shares.map(({ source, count }) =>
-    element("span", { class: "dot", "data-hue": source }, `${SOURCES[source]} ${bytes(count)}`),
+    element("span", { class: "dot", "data-hue": source }, `${bytes(count)} ${SOURCES[source]}`),
   );
   return element(
     "div",

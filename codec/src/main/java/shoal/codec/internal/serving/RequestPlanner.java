@@ -94,7 +94,8 @@ public final class RequestPlanner {
         double delays = speed.prefillMicros(prefillBefore + decodeBeside) + stepsBesidePrefill + chunksBesideDecode;
         int ahead = runs ? 0 : load.queued + (job.prefill() > load.freePositions ? 1 : 0);
         double allRunning = speed.prefillMicros(prefillBefore + prefillAfter + decodeAll) + longestAnswer * step;
-        // Requests take turns, so the first of them end late: with lengths spread evenly, a share s has ended after s (2 - s) of the time.
+        // Requests take turns, so the first of them end late: with lengths spread evenly, a share s has ended after s
+        // (2 - s) of the time.
         double mustEnd = (double) ahead / Math.max(1, load.running.size());
         return Math.max(mustEnd, mustEnd * (2 - mustEnd)) * allRunning
                 + speed.prefillMicros(job.prefill())

@@ -2,10 +2,10 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static shoal.verticles.cli.PhoneHome.PHONE;
+import static shoal.verticles.cli.PhoneHome.SOURCES;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
@@ -17,8 +17,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.cli.common.TerminalQrTest;
-import shoal.verticles.cli.files.Models;
-import shoal.verticles.environment.Environment;
 import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -26,24 +24,16 @@ import shoal.verticles.testbed.Testbed;
 /** Chromium at a phone's size, with its own network, Avahi and certificate checks, uses a swarm of three machines. */
 @Tag("promise")
 final class PhoneIT {
-    private static final String PHONE = "phone";
-    private static final Path SOURCES = Checkout.REPOSITORY.resolve("verticles/app/src/test/page");
-    private static final Path AVAHI = BrowserPrograms.installedByCi("avahi");
-
     private Testbed home;
     private String name;
 
     @Test
     void aLinkLeadsToAnAnswerAboutAPdfThroughAPowerCut(@TempDir Path directory) throws Exception {
-        assumeTrue(Files.isDirectory(AVAHI), "Avahi is missing; run .ci/install.sh avahi");
         Path chromium = BrowserPrograms.chromium();
-        ClientPrograms.installNpm(SOURCES);
-        PublishedModels.requireSmol();
-        try (var made = Checkout.onSwitch(directory, Checkout.launcher())) {
+        try (var made = PhoneHome.open(directory)) {
             home = made;
-            Stream.of("desk", "laptop", "attic", PHONE).forEach(home::on);
             Computer desk = home.on("desk");
-            moveIn(Models.resolve(PublishedModels.SMOL, Environment.ofProcess()));
+            PhoneHome.moveIn(home, "laptop", "attic");
             assertEquals("000", status("http://192.168.7.2:8080/", ""), "it is closed without people");
 
             Run adding = desk.launch(List.of(
@@ -60,7 +50,10 @@ final class PhoneIT {
             String fingerprint = find("(\\p{XDigit}{2}:){31}\\p{XDigit}{2}", screen.replaceAll("\\s", ""));
             Run phone = home.network()
                     .namespaces()
-                    .start(PHONE, onPhone("node", SOURCES + "/person.js", chromium.toString(), link, fingerprint));
+                    .start(
+                            PHONE,
+                            PhoneHome.onPhone(
+                                    home, "node", SOURCES + "/person.js", chromium.toString(), link, fingerprint));
             String key = phone.awaitNext("key shoal-").substring("key ".length());
             assertEquals("is answered by 192.168.7.2", phone.awaitNext("is answered by"));
             desk.cut();
@@ -88,32 +81,6 @@ final class PhoneIT {
         }
     }
 
-    /** Returns once the laptop could go on without the desk. */
-    private void moveIn(Path model) {
-        Computer desk = home.on("desk")
-                .up(
-                        model.toString(),
-                        "--no-port-mapping",
-                        "--tracker",
-                        "--set=tracker.host=0.0.0.0",
-                        "--set=coordinator.groups=never",
-                        "--set=coordinator.warmUpSeconds=0");
-        String invitation = desk.firstInvitation();
-        String ownCopy = "--set=store.lookIn=" + model.getParent(); // A spare's download gives way on a busy computer.
-        Computer laptop = home.on("laptop").join(invitation, ownCopy);
-        laptop.awaitLine("joined");
-        home.on("attic").join(invitation, ownCopy).awaitLine("joined");
-        laptop.awaitLine("the whole model is here");
-    }
-
-    private List<String> onPhone(String... command) {
-        String folder = home.on(PHONE).home.toString();
-        return Stream.concat(
-                        Stream.of("env", "-i", "PATH=" + System.getenv("PATH"), "HOME=" + folder),
-                        Stream.concat(Stream.of(SOURCES + "/mdns.sh", AVAHI.toString(), folder), Stream.of(command)))
-                .toList();
-    }
-
     /** The status that curl gets on the phone, which is 000 without an answer. */
     private String status(String address, String key) throws IOException, InterruptedException {
         return statuses(List.of(address), key).getFirst();
@@ -126,7 +93,7 @@ final class PhoneIT {
                 addresses.stream().map(address -> curl + " " + address + "; ").collect(Collectors.joining());
         return List.of(home.network()
                 .namespaces()
-                .run(PHONE, String.join(" ", onPhone("sh", "-c", "\"" + all + "true\"")))
+                .run(PHONE, String.join(" ", PhoneHome.onPhone(home, "sh", "-c", "\"" + all + "true\"")))
                 .split(" "));
     }
 
