@@ -155,7 +155,9 @@ final class StatusText {
         String duties = Stream.of("runs on", "in reserve:", "paused:", "in use:", "on battery:")
                 .filter(byDuty::containsKey)
                 .map(duty -> duty + " "
-                        + MembersText.some(byDuty.get(duty).stream().sorted().toList()))
+                        + MembersText.some(byDuty.getOrDefault(duty, List.of()).stream()
+                                .sorted()
+                                .toList()))
                 .collect(Collectors.joining("; "));
         return head(model)
                 + (duties.isEmpty() ? "" : "\n  " + ErrorLine.printable(duties))
