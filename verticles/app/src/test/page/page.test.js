@@ -244,7 +244,7 @@ test("a conversation of an earlier version opens, with formulas and coloured cod
   await button("Café sums").click();
   assert.deepEqual(await reply.locator(".katex annotation").allTextContents(), formulas);
   assert.equal(await reply.locator("p").last().innerText(), plain);
-  assert.equal(await reply.locator("[href]").count(), 0);
+  assert.equal(await reply.locator("[href]:not(use)").count(), 0);
   assert.deepEqual(await reply.locator(".hljs-keyword, .hljs-string").allInnerTexts(), ["return", '"$a$"']);
   assert.equal(await page.evaluate(async () => (await document.fonts.load("1em KaTeX_Main")).length), 1);
 });

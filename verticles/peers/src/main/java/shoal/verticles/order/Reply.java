@@ -89,7 +89,7 @@ public sealed interface Reply {
     record Pages(
             @Nullable String page,
             @Nullable String lanPage,
-            @Nullable String lastingPage,
+            @JsonInclude(NON_NULL) @Nullable String lastingPage,
             @Nullable String securePage,
             @Nullable String pageTrouble) {}
 
@@ -200,7 +200,7 @@ public sealed interface Reply {
             @JsonInclude(NON_NULL) @Nullable String key,
             @JsonInclude(NON_NULL) @Nullable String link,
             String page,
-            @Nullable String lastingPage,
+            @JsonInclude(NON_NULL) @Nullable String lastingPage,
             @Nullable String securePage,
             @Nullable String fingerprint,
             boolean localOnly,
