@@ -1,15 +1,14 @@
 package shoal.verticles.inferencestage;
 
-import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import shoal.bridge.cpu.SystemUse;
 import shoal.bridge.cpu.Throttle;
 import shoal.bridge.kernel.device.KernelCache;
 import shoal.bridge.make.FileType;
@@ -34,13 +33,15 @@ public final class SpeedProbe {
     /** Other members may ask, and answers wait meanwhile. So a figure is used for this long, and until the node is idle. */
     private static final long VALID_NANOS = 600_000_000_000L;
 
-    /** So much of a core may go to other programs, beyond the cores that do not compute, while the machine counts as free. */
-    private static final double STRAY_CORES = 0.3;
+    /** Computing threads spin between their jobs. If they get less of their cores' time, something else has had it. */
+    private static final double FREE_SHARE = 0.85;
 
     /** Of one thread's speed, what each further thread adds in an estimate. Memory seldom feeds more than the given multiple. */
     private static final double GAIN_OF_THREAD = 0.6;
 
     private static final double MOST_GAIN = 3;
+
+    private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
     private final StageHost host;
     private final KernelCache cache = KernelCache.ofUser();
@@ -96,16 +97,18 @@ public final class SpeedProbe {
                     return new FreeSpeed(Math.max(1, host.speedMeter().triedSpeed()), true, Instant.now());
                 }
                 double bytes = 1e9 * LayerWeights.tokenBytes(layers.header(), layers.range());
-                long began = System.nanoTime();
-                long othersBefore = othersNanos();
                 long nanos = Long.MAX_VALUE;
+                boolean isFree = false;
                 for (int round = isCold && !host.hasStages() ? COLD_ROUNDS : 1; round > 0; round--) {
+                    long began = System.nanoTime();
+                    long ofProcess = processNanos();
+                    long ofThread = THREADS.getCurrentThreadCpuTime();
                     nanos = Math.min(nanos, StageSpeed.tokenNanos(stage, BUDGET_NANOS, MOST_TOKENS));
+                    double least = FREE_SHARE * (System.nanoTime() - began);
+                    isFree |= THREADS.getCurrentThreadCpuTime() - ofThread > least
+                            && processNanos() - ofProcess > least * host.threads();
                 }
                 isCold = false;
-                double others = (double) (othersNanos() - othersBefore) / (System.nanoTime() - began);
-                boolean isFree = Throttle.threads(host.threads() + 1) > host.threads()
-                        && others < Runtime.getRuntime().availableProcessors() - host.threads() + STRAY_CORES;
                 // A device's name has a colon. Its speed hardly depends on the processor.
                 if (isFree || host.kernelsName().contains(":")) {
                     return new FreeSpeed(Math.round(bytes / nanos), false, Instant.now());
@@ -117,18 +120,12 @@ public final class SpeedProbe {
         }
     }
 
-    /** The processor time of all other programs since some instant; 0 where the system does not tell. */
-    private static long othersNanos() {
-        try {
-            return SystemUse.here().read().busyNanos()
-                    - ProcessHandle.current()
-                            .info()
-                            .totalCpuDuration()
-                            .orElse(Duration.ZERO)
-                            .toNanos();
-        } catch (IOException untold) {
-            return 0;
-        }
+    private static long processNanos() {
+        return ProcessHandle.current()
+                .info()
+                .totalCpuDuration()
+                .orElse(Duration.ZERO)
+                .toNanos();
     }
 
     /** The processor time of a token on one thread, which other programs do not lengthen. Several threads would count their waits. */
@@ -139,10 +136,7 @@ public final class SpeedProbe {
                             one.set(1);
                             one.adopt();
                             return StageSpeed.tokenNanos(
-                                    stage,
-                                    BUDGET_NANOS,
-                                    MOST_TOKENS,
-                                    ManagementFactory.getThreadMXBean()::getCurrentThreadCpuTime);
+                                    stage, BUDGET_NANOS, MOST_TOKENS, THREADS::getCurrentThreadCpuTime);
                         },
                         Thread.ofPlatform().name("speed of one thread")::start)
                 .join();
