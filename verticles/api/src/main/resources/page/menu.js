@@ -57,7 +57,10 @@ export class Menu {
     });
     byId("export-all", HTMLButtonElement).disabled = !all.length;
     search.hidden = !all.length && !words;
-    byId("not-found", HTMLElement).hidden = !words || found.length > 0;
+    Object.assign(byId("not-found", HTMLElement), {
+      hidden: found.length > 0,
+      textContent: words ? "No conversation has these words." : "Your chats will be listed here.",
+    });
     /** @type {Map<string, HTMLElement[]>} */
     const periods = new Map();
     for (const each of found) {
