@@ -237,6 +237,17 @@
       </dependency>
       <dependency>
         <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-documents</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-documents</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-api</artifactId>
         <version>${project.version}</version>
       </dependency>

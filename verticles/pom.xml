@@ -19,6 +19,7 @@
     <module>files</module>
     <module>torrents</module>
     <module>serving</module>
+    <module>documents</module>
     <module>api</module>
     <module>app</module>
   </modules>

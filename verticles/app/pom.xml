@@ -76,6 +76,12 @@
     </dependency>
     <dependency>
       <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-documents</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
       <artifactId>shoal-api</artifactId>
       <type>test-jar</type>
       <scope>test</scope>

@@ -46,6 +46,7 @@ class HouseTest {
             "verticles/files",
             "verticles/torrents",
             "verticles/serving",
+            "verticles/documents",
             "verticles/api",
             "verticles/app",
             "bench");
