@@ -76,6 +76,9 @@
     <opentelemetry.version>1.69.1</opentelemetry.version>
     <pdfbox.version>3.0.8</pdfbox.version>
     <juniversalchardet.version>2.5.2</juniversalchardet.version>
+    <docx4j.version>17.3.8</docx4j.version>
+    <jsoup.version>1.24.1</jsoup.version>
+    <mime4j.version>0.8.16</mime4j.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
     <qrcodegen.version>1.8.0</qrcodegen.version>
@@ -364,6 +367,27 @@
         <groupId>com.github.albfernandez</groupId>
         <artifactId>juniversalchardet</artifactId>
         <version>${juniversalchardet.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.docx4j</groupId>
+        <artifactId>docx4j-core</artifactId>
+        <version>${docx4j.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>*</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>org.jsoup</groupId>
+        <artifactId>jsoup</artifactId>
+        <version>${jsoup.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.james</groupId>
+        <artifactId>apache-mime4j-dom</artifactId>
+        <version>${mime4j.version}</version>
       </dependency>
       <dependency>
         <groupId>io.nayuki</groupId>

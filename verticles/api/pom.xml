@@ -49,12 +49,6 @@
       <groupId>io.nayuki</groupId>
       <artifactId>qrcodegen</artifactId>
     </dependency>
-    <dependency>
-      <groupId>io.github.shoal-llm</groupId>
-      <artifactId>shoal-documents</artifactId>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
   <build>
     <resources>

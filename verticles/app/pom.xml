@@ -225,6 +225,15 @@
                     <exclude>picocli/**</exclude>
                   </excludes>
                 </filter>
+                <!-- Of its 6 MB, only the tables of symbol fonts and some ways of counting are used. -->
+                <filter>
+                  <artifact>org.docx4j:docx4j-core</artifact>
+                  <includes>
+                    <include>org/docx4j/convert/out/common/writer/SymbolMapper.class</include>
+                    <include>org/docx4j/model/listnumbering/LabelFormatter.class</include>
+                    <include>org/docx4j/model/listnumbering/NumberFormat*.class</include>
+                  </includes>
+                </filter>
                 <filter>
                   <artifact>*:*</artifact>
                   <excludes>

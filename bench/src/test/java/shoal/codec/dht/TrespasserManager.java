@@ -21,6 +21,9 @@ public final class TrespasserManager {
     picocli.CommandLine commandLine;
     org.jline.reader.LineReader lines;
     org.apache.pdfbox.Loader pdf;
+    org.docx4j.convert.out.common.writer.SymbolMapper symbols;
+    org.jsoup.Jsoup html;
+    org.apache.james.mime4j.dom.Message mail;
     javax.jmdns.JmDNS dns;
     dev.onvoid.webrtc.RTCConfiguration webRtc;
     io.nayuki.qrcodegen.QrCode code;

@@ -16,15 +16,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
 import shoal.verticles.bus.Local;
-import shoal.verticles.document.MadePdf;
 import tools.jackson.databind.json.JsonMapper;
 
 /** One server reads each file once, however many tests send it. */
 @Timeout(120)
 final class DocumentsTest {
-    private static final byte[] FILE = MadePdf.saying("High tide???>>>");
+    private static final byte[] FILE = pdf("High tide???>>>");
     private static final String PDF = Base64.getEncoder().encodeToString(FILE);
-    private static final String SCAN = Base64.getEncoder().encodeToString(MadePdf.saying(" "));
+    private static final String SCAN = Base64.getEncoder().encodeToString(pdf(" "));
     private static ScriptedCoordinator server;
 
     @BeforeAll
@@ -159,5 +158,20 @@ final class DocumentsTest {
         Outcome large = read("JVBERi0x" + "AAAA".repeat(7 << 20));
         assertEquals(413, large.status());
         assertTrue(large.body().contains("a.pdf has more than 20 MiB."), large::body);
+    }
+
+    /** It has no table of offsets, which readers rebuild. */
+    private static byte[] pdf(String text) {
+        return """
+                %%PDF-1.4
+                1 0 obj <</Type/Catalog /Pages 2 0 R>> endobj
+                2 0 obj <</Type/Pages /Kids[3 0 R] /Count 1 /MediaBox[0 0 612 792]>> endobj
+                3 0 obj <</Type/Page /Parent 2 0 R /Contents 4 0 R
+                /Resources<</Font<</F<</Type/Font /Subtype/Type1 /BaseFont/Helvetica>>>>>>>> endobj
+                4 0 obj <</Length %d>> stream
+                BT /F 12 Tf 72 700 Td (%s) Tj ET
+                endstream endobj
+                trailer <</Root 1 0 R>>
+                """.formatted(text.length() + 30, text).getBytes(StandardCharsets.ISO_8859_1);
     }
 }

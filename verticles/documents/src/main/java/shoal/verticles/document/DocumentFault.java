@@ -8,6 +8,8 @@ public enum DocumentFault {
     ENCRYPTED("is encrypted. Open it with its password, and print it to a new PDF."),
     NO_TEXT(
             "has no text that can be read, as with a scan. Run text recognition (OCR) on it, or send its pages as pictures to a model with vision."),
+    NO_KNOWN_CONTENT("is empty, or has only content that cannot be read. If Word shows text in it, print it to a PDF."),
+    EMPTY_PAGE("shows no text without its scripts and pictures. Open it, and print it to a PDF."),
     DYNAMIC_FORM(
             "is a dynamic form (XFA), whose pages are only placeholders. Open it in Adobe Reader, and print it to a new PDF."),
     SIZE("has more than " + (DocumentReader.MAX_BYTES >> 20) + " MiB. Save only the part that matters."),
@@ -21,7 +23,7 @@ public enum DocumentFault {
     OFFICE(
             "is an office file of a kind that is not read, or has a password. Save it as PDF or .docx, without a password."),
     ARCHIVE("is an archive. Unpack it, and send the files that matter."),
-    BINARY("is no PDF, Word document or text. Save it as one of these.");
+    BINARY("is no PDF, Word document, web page, mail or text. Save it as one of these.");
 
     final String predicate;
 

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * The one reader of attached files, for the APIs, the page and the terminal.
  *
- * <p>PDFs and Word documents go to {@link ReaderMain}. A few kilobytes can unpack to gigabytes or draw for hours, and only a process can be held to a heap and
+ * <p>All but plain text goes to {@link ReaderMain}. A few kilobytes can unpack to gigabytes or draw for hours, and only a process can be held to a heap and
  * be stopped at any moment.
  */
 public final class DocumentReader {
@@ -37,7 +37,7 @@ public final class DocumentReader {
             return Document.of(DocumentFault.SIZE);
         }
         return switch (FileKind.of(file)) {
-            case PDF, ZIP -> inProcess(file, chosen, Duration.ofSeconds(MAX_SECONDS), HEAP_MIB);
+            case PDF, ZIP, WEB_PAGE, MAIL -> inProcess(file, chosen, Duration.ofSeconds(MAX_SECONDS), HEAP_MIB);
             case OFFICE -> Document.of(DocumentFault.OFFICE);
             case PICTURE -> Document.of(DocumentFault.PICTURE);
             case OTHER -> PlainText.of(file, chosen);

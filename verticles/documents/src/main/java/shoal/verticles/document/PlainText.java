@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -58,6 +59,37 @@ final class PlainText {
         } catch (CharacterCodingException notUnicode) {
             return guessed(file, chosen);
         }
+    }
+
+    /** @param label the encoding that a mail or a web page names, perhaps wrongly; empty if none */
+    static String labelled(byte[] file, String label, Omissions omissions) {
+        Charset named = Charset.forName(widened(label.toUpperCase(Locale.ROOT)), StandardCharsets.UTF_8);
+        try {
+            // The 7-bit encodings are valid UTF-8 too.
+            return named.name().startsWith("ISO-2022") ? new String(file, named) : TextFile.decode(file);
+        } catch (CharacterCodingException notUnicode) {
+            if (!named.equals(StandardCharsets.UTF_8)
+                    && new String(file, named) instanceof String text
+                    && text.indexOf(0xFFFD) < 0) {
+                return text;
+            }
+            Document guess = guessed(file, Pages.ALL);
+            guess.warnings().forEach(omissions::guess);
+            return guess.fault() == null ? guess.text() : omissions.add(Unread.ELEMENT, "encoding " + label);
+        }
+    }
+
+    /** Windows adds characters to these encodings. */
+    private static String widened(String name) {
+        return switch (name) {
+            case "ISO-8859-1" -> "windows-1252";
+            case "SHIFT_JIS" -> "windows-31j";
+            case "EUC-KR", "KS_C_5601-1987" -> "x-windows-949";
+            case "GB2312" -> "GBK";
+            case "BIG5" -> "x-windows-950";
+            case "MACCYRILLIC" -> "windows-1251";
+            default -> name;
+        };
     }
 
     private static Document guessed(byte[] file, Pages chosen) {
@@ -116,14 +148,7 @@ final class PlainText {
         detector.dataEnd();
         return Optional.ofNullable(detector.getDetectedCharset())
                 .filter(name -> !name.equalsIgnoreCase(LATIN.getFirst()))
-                .map(
-                        name -> switch (name) { // Windows adds characters to these.
-                            case "SHIFT_JIS" -> "windows-31j";
-                            case "EUC-KR" -> "x-windows-949";
-                            case "BIG5" -> "x-windows-950";
-                            case "MACCYRILLIC" -> "windows-1251";
-                            default -> name;
-                        })
+                .map(PlainText::widened)
                 .filter(Charset::isSupported)
                 .map(Charset::forName);
     }

@@ -19,7 +19,12 @@ final class ReaderMain {
                 .execute(() -> Runtime.getRuntime().halt(OUT_OF_TIME));
         byte[] file = System.in.readAllBytes();
         var chosen = new Pages(String.join("", args));
-        Document read = FileKind.of(file) == FileKind.PDF ? PdfText.of(file, chosen) : WordText.of(file, chosen);
+        Document read = switch (FileKind.of(file)) {
+            case PDF -> PdfText.of(file, chosen);
+            case WEB_PAGE -> WebPage.of(file, chosen);
+            case MAIL -> Mail.of(file, chosen);
+            default -> WordText.of(file, chosen);
+        };
         System.out.write(String.join(
                         "\n",
                         Objects.toString(read.fault(), ""),

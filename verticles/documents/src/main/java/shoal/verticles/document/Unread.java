@@ -1,5 +1,7 @@
 package shoal.verticles.document;
 
+import java.util.Collection;
+
 /** What a document shows and its text lacks. The model is told in the text, and the user in a warning. */
 enum Unread {
     BLANK(""),
@@ -7,12 +9,21 @@ enum Unread {
     PICTURE("pictures"),
     HANDWRITING("handwriting or drawings"),
     CHARACTERS("characters that their font does not name"),
-    ATTACHMENT("attached files");
+    ATTACHMENT("attached files"),
+    DRAWING("charts or drawings"),
+    NUMBERING("a way of numbering, for which digits stand"),
+    FIELD("fields whose value the file does not hold"),
+    EMBEDDED("an embedded document, which Word converts when it saves the file"),
+    ELEMENT("content of an unknown kind");
 
     private final String what;
 
     Unread(String what) {
         this.what = what;
+    }
+
+    String named(Collection<String> names) {
+        return "Not read: " + what + (names.isEmpty() ? "" : " (" + String.join(", ", names) + ")") + ".";
     }
 
     String on(int... pages) {

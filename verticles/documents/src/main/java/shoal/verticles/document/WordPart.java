@@ -10,18 +10,24 @@ import java.util.stream.Stream;
 import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
+import shoal.codec.base.MalformedException;
 
 /** An element of a Word document's XML. Names have no namespace, since the strict and the transitional format differ only there. */
 record WordPart(String name, Map<String, String> attributes, List<WordPart> children, StringBuilder text) {
     static final WordPart NONE = new WordPart("", Map.of(), List.of(), new StringBuilder());
 
-    static WordPart parse(byte[] xml) throws XMLStreamException {
+    /** @throws MalformedException if it is no XML */
+    static WordPart parse(byte[] xml) {
         XMLInputFactory factory = XMLInputFactory.newDefaultFactory();
         factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
         factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
-        XMLStreamReader in = factory.createXMLStreamReader(new ByteArrayInputStream(xml));
-        in.nextTag();
-        return read(in);
+        try {
+            XMLStreamReader in = factory.createXMLStreamReader(new ByteArrayInputStream(xml));
+            in.nextTag();
+            return read(in);
+        } catch (XMLStreamException broken) {
+            throw new MalformedException("a part of the Word document is no XML", broken);
+        }
     }
 
     private static WordPart read(XMLStreamReader in) throws XMLStreamException {
@@ -59,6 +65,10 @@ record WordPart(String name, Map<String, String> attributes, List<WordPart> chil
     /** The outermost descendants of this name. */
     Stream<WordPart> all(String wanted) {
         return children.stream().flatMap(child -> child.name.equals(wanted) ? Stream.of(child) : child.all(wanted));
+    }
+
+    boolean has(String descendant) {
+        return all(descendant).findAny().isPresent();
     }
 
     Map<String, WordPart> index(String wanted, String attribute) {

@@ -1,101 +1,141 @@
 package shoal.verticles.document;
 
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
-import javax.xml.stream.XMLStreamException;
+import shoal.verticles.document.WordStyles.Format;
 import shoal.verticles.document.layout.Notation;
 
-/** The text of a Word document (ECMA-376, part 1), with its tracked changes accepted. */
+/** The text of a Word document (ECMA-376, part 1), with its tracked changes accepted. An element that is not named here gives a warning. */
 final class WordText {
-    private static final Pattern PART =
-            Pattern.compile("word/(document|styles|numbering|footnotes|endnotes|comments|header|footer)\\d*\\.xml");
+    /** They only hold other elements. */
+    private static final Set<String> HOLDERS =
+            Set.of("body hyperlink ins moveTo sdt sdtContent smartTag customXml dir bdo rubyBase".split(" "));
 
-    /** Where Word began a page when it last saved the file. */
-    private static final String NEW_PAGE = "\f";
+    /** They put nothing on the page. Neither does any element whose name ends in Pr, RangeStart or RangeEnd. */
+    private static final Set<String> UNSHOWN =
+            Set.of(("del moveFrom delText delInstrText bookmarkStart bookmarkEnd permStart permEnd proofErr softHyphen"
+                            + " footnoteRef endnoteRef annotationRef fldData background")
+                    .split(" "));
 
-    private static final int MAX_COLUMNS = 64;
-    private static final int MAX_STYLE_DEPTH = 16;
+    /** The extensions whose branch of an {@code AlternateContent} is read. Any other has a fallback for programs that lack it. */
+    private static final String EXTENSIONS = "wps|wpg|wpc|wp14|w14|";
 
-    private final SortedMap<String, WordPart> parts;
-    private final Map<String, WordPart> styles;
+    /** In half points. Text that is moved by less is only aligned. */
+    private static final int RAISED = 4;
+
+    private static final int MAX_RAISED_LENGTH = 4;
+
+    private final WordPackage parts;
+    private final Omissions omissions;
+    private final WordPart document;
+    private final WordPart settings;
+    private final WordStyles styles;
     private final WordNumbering numbering;
+    private final WordFields fields;
+    private final WordFormula formulas = new WordFormula(this::text);
+    private final List<WordPart> sections;
+    private final Set<WordPart> beforeNewPage = Collections.newSetFromMap(new IdentityHashMap<>());
 
     /** Footnotes, endnotes and comments, by their kind and id. Each is written once, behind the paragraph that refers to it. */
     private final Map<String, WordPart> notes = new HashMap<>();
 
+    private final Map<String, Integer> noteCounts = new HashMap<>();
     private final StringBuilder dueNotes = new StringBuilder();
-    private final Set<Unread> unread = EnumSet.noneOf(Unread.class);
-    private int footnotes;
+    private Format paragraphFormat;
+    private Format runFormat;
 
-    private WordText(SortedMap<String, WordPart> parts) {
+    private WordText(WordPackage parts, Omissions omissions) {
         this.parts = parts;
-        styles = part("styles").index("style", "styleId");
-        numbering = new WordNumbering(part("numbering"));
+        this.omissions = omissions;
+        document = parts.document();
+        settings = parts.part("settings");
+        styles = new WordStyles(parts.part("styles"), parts.part("fontTable"), omissions);
+        numbering = new WordNumbering(parts.part("numbering"), styles, omissions);
+        fields = new WordFields(styles, omissions);
+        paragraphFormat = styles.ofParagraph(WordPart.NONE);
+        runFormat = paragraphFormat;
         for (String kind : List.of("footnote", "endnote", "comment")) {
-            part(kind).all(kind).forEach(note -> notes.put(kind + "Reference" + note.get("id"), note));
+            parts.part(kind + "s").all(kind).forEach(note -> notes.put(kind + "Reference" + note.get("id"), note));
+        }
+        // A section's properties stand at its end, and say how it begins.
+        sections = document.all("sectPr").toList();
+        for (int i = 1; i < sections.size(); i++) {
+            if (!sections.get(i).at("type").value().matches("continuous|nextColumn")) {
+                beforeNewPage.add(sections.get(i - 1));
+            }
         }
     }
 
     /** @param file any ZIP archive */
     static Document of(byte[] file, Pages chosen) {
-        var parts = new TreeMap<String, WordPart>();
-        DocumentFault other = DocumentFault.ARCHIVE;
-        try (var zip = new ZipInputStream(new ByteArrayInputStream(file), StandardCharsets.ISO_8859_1)) {
-            while (zip.getNextEntry() instanceof ZipEntry entry) {
-                String name = entry.getName().replace('\\', '/');
-                if (PART.matcher(name).matches()) {
-                    parts.put(name, WordPart.parse(zip.readAllBytes()));
-                } else if (name.startsWith("xl/")) {
-                    other = DocumentFault.SPREADSHEET;
-                } else if (name.startsWith("ppt/") || name.equals("mimetype") || name.endsWith(".iwa")) {
-                    other = DocumentFault.OFFICE;
-                }
-            }
-            var word = new WordText(parts);
-            return word.part("document").exists() ? word.read(chosen) : Document.of(other);
-        } catch (IOException | XMLStreamException | RuntimeException | StackOverflowError broken) {
+        try {
+            var parts = new WordPackage(file);
+            return parts.otherKind()
+                    .map(Document::of)
+                    .orElseGet(() -> new WordText(parts, new Omissions()).read(chosen));
+        } catch (IOException | RuntimeException | StackOverflowError broken) {
             return Document.of(DocumentFault.DAMAGED);
         }
     }
 
-    private Stream<WordPart> parts(String kind) {
-        return parts.subMap("word/" + kind, "word/" + kind + "~").values().stream();
-    }
-
-    private WordPart part(String kind) {
-        return parts(kind).findFirst().orElse(WordPart.NONE);
-    }
-
     private Document read(Pages chosen) {
-        String text = (margin("header") + inside(part("document")) + margin("footer"))
-                .replaceAll("\n{3,}", "\n\n")
-                .strip();
-        if (text.replace("[picture]", "").isBlank()) {
-            return Document.of(DocumentFault.NO_TEXT);
-        }
-        List<String> warnings = unread.stream().map(kind -> kind.on()).toList();
-        text += warnings.stream().map(warning -> "\n\n[" + warning + "]").collect(Collectors.joining());
-        return Document.of(
-                text.contains(NEW_PAGE) ? List.of(text.split(NEW_PAGE)) : Document.pagesOf(text), chosen, warnings);
+        String text = inside(document);
+        List<Integer> lengths = WordPages.ofSections(text);
+        var pages = new ArrayList<>(
+                WordPages.of(text.replace(WordPages.SECTION, "").replaceAll("\n{3,}", "\n\n"), chosen, omissions));
+        pages.set(0, margins("header", lengths) + "\n\n" + pages.getFirst().replaceFirst("^\n+", ""));
+        pages.add(pages.removeLast().stripTrailing() + "\n\n" + margins("footer", lengths));
+        return omissions.document(
+                pages,
+                chosen,
+                omissions.kinds().equals(Set.of(Unread.PICTURE))
+                        ? DocumentFault.NO_TEXT
+                        : DocumentFault.NO_KNOWN_CONTENT);
     }
 
-    private String margin(String kind) {
-        return parts(kind).map(this::inside).distinct().collect(Collectors.joining("", "\n", "\n"));
+    /**
+     * A file also keeps the headers and footers that were switched off. A section inherits those that it does not name.
+     *
+     * @param lengths of the sections, in pages
+     */
+    private String margins(String kind, List<Integer> lengths) {
+        var byType = new HashMap<String, WordPart>();
+        var shown = new LinkedHashSet<WordPart>();
+        boolean hasEven = settings.at("evenAndOddHeaders").isOn();
+        int first = 1;
+        for (int i = 0; i < sections.size(); i++) {
+            WordPart section = sections.get(i);
+            section.children().stream()
+                    .filter(each -> each.name().equals(kind + "Reference"))
+                    .forEach(each -> byType.put(each.get("type"), each));
+            String start = section.at("pgNumType").get("start");
+            first = start.matches("\\d{1,6}") ? Integer.parseInt(start) : first;
+            int end = first + lengths.get(Math.min(i, lengths.size() - 1));
+            for (int page = first; page < end; page++) {
+                String type = page == first && section.at("titlePg").isOn()
+                        ? "first"
+                        : hasEven && page % 2 == 0 ? "even" : "default";
+                if (byType.get(type) instanceof WordPart reference) {
+                    shown.add(reference);
+                }
+            }
+            first = beforeNewPage.contains(section) ? end : end - 1;
+        }
+        return shown.stream()
+                .flatMap(reference -> parts.referredBy(reference).stream())
+                .map(xml -> WordPages.without(inside(WordPart.parse(xml))).strip())
+                .filter(text -> !text.isEmpty())
+                .distinct()
+                .collect(Collectors.joining("\n"));
     }
 
     private String inside(WordPart part) {
@@ -103,145 +143,196 @@ final class WordText {
     }
 
     private String text(WordPart part) {
-        return switch (part.name()) {
-            case "t" -> part.text().toString();
+        String name = part.name();
+        return switch (name) {
+            case "t" -> styles.shown(part.text().toString(), runFormat);
+            case "sym" -> styles.shown(Character.toString(Integer.parseInt(part.get("char"), 16)), part.get("font"));
             case "tab", "ptab" -> "\t";
-            case "br", "cr" -> "\n";
+            case "br", "cr" -> part.get("type").equals("page") ? WordPages.BREAK : "\n";
             case "noBreakHyphen" -> "-";
-            case "lastRenderedPageBreak" -> NEW_PAGE;
-            case "sym" -> Symbols.plain(Character.toString(Integer.parseInt(part.get("char"), 16)), part.get("font"));
+            case "lastRenderedPageBreak" -> WordPages.RENDERED;
             case "p" -> paragraph(part);
             case "r" -> run(part);
-            case "tbl" ->
-                part.all("tr")
-                        .filter(row -> !row.at("trPr", "del").exists())
-                        .map(this::row)
-                        .collect(Collectors.joining("", "\n", "\n"));
-            case "AlternateContent" -> inside(part.at("Choice"));
-            case "drawing", "pict", "object" -> picture(part);
-            case "altChunk" -> {
-                unread.add(Unread.ATTACHMENT);
-                yield "";
-            }
-            case "checkBox" ->
-                Notation.box(part.at(part.at("checked").exists() ? "checked" : "default")
-                        .isOn());
-            case "ddList" ->
-                part.all("listEntry")
-                        .skip(part.at("result").number(0))
-                        .findFirst()
-                        .orElse(WordPart.NONE)
-                        .value();
+            case "ruby" -> inside(part.at("rubyBase")) + "(" + inside(part.at("rt")) + ")";
+            case "tbl" -> table(part);
+            case "AlternateContent" -> inside(branch(part));
+            case "drawing", "pict", "object" -> drawing(part);
+            case "altChunk" -> embedded(part);
+            case "oMath" -> formulas.of(part);
+            case "oMathPara" -> part.all("oMath").map(formulas::of).collect(Collectors.joining("\n"));
+            case "fldChar", "instrText" -> fields.next(part, runFormat);
+            case "fldSimple" ->
+                inside(part) instanceof String result && (!result.isEmpty() || part.has("t"))
+                        ? result
+                        : fields.withoutResult(part.get("instr"), paragraphFormat);
             case "footnoteReference", "endnoteReference", "commentReference" -> note(part);
-            case "del", "moveFrom", "pPr", "rPr", "sdtPr", "rt" -> "";
-            default -> formula(part);
+            default -> {
+                if (UNSHOWN.contains(name)
+                        || name.endsWith("Pr")
+                        || name.endsWith("RangeStart")
+                        || name.endsWith("RangeEnd")) {
+                    yield "";
+                }
+                yield (HOLDERS.contains(name) ? "" : omissions.add(Unread.ELEMENT, name)) + inside(part);
+            }
         };
     }
 
-    private String formula(WordPart part) {
-        return switch (part.name()) {
-            case "sup", "deg" -> Notation.raised(inside(part));
-            case "sub", "lim" -> Notation.lowered(inside(part));
-            case "f" -> "(" + inside(part.at("num")) + ")/(" + inside(part.at("den")) + ")";
-            case "rad" -> text(part.at("deg")) + "√(" + inside(part.at("e")) + ")";
-            case "nary" -> sign(part.at("naryPr", "chr"), "∫") + inside(part);
-            case "d", "mr" ->
-                part.all("e")
-                        .map(this::inside)
-                        .collect(Collectors.joining(
-                                ", ", sign(part.at("dPr", "begChr"), "("), sign(part.at("dPr", "endChr"), ")")));
-            default -> inside(part);
-        };
-    }
-
-    private static String sign(WordPart given, String otherwise) {
-        return given.exists() ? given.value() : otherwise;
-    }
-
-    /** A paragraph's or a run's own property, or else that of its style. @param path begins with {@code pPr} or {@code rPr} */
-    private WordPart property(WordPart part, String... path) {
-        WordPart found = part.at(path);
-        WordPart style = styles.get(part.at(path[0], part.name() + "Style").value());
-        for (int depth = 0; !found.exists() && style != null && depth < MAX_STYLE_DEPTH; depth++) {
-            found = style.at(path);
-            style = styles.get(style.at("basedOn").value());
-        }
-        return found;
+    private static WordPart branch(WordPart alternatives) {
+        return alternatives.at(
+                alternatives.at("Choice").get("Requires").matches(EXTENSIONS)
+                                || !alternatives.at("Fallback").exists()
+                        ? "Choice"
+                        : "Fallback");
     }
 
     private String paragraph(WordPart paragraph) {
         String earlierNotes = dueNotes.toString();
         dueNotes.setLength(0);
+        Format outer = paragraphFormat;
+        Format format = styles.ofParagraph(paragraph);
+        paragraphFormat = format;
+        WordPart mark = paragraph.at("pPr", "rPr");
+        boolean hasEnd = !mark.at("del").exists()
+                && !mark.at("moveFrom").exists()
+                && !paragraph.at("pPr", "framePr").get("dropCap").matches("drop|margin");
+        String number = hasEnd ? numbering.next(format) : "";
         String text = inside(paragraph).replace("~~~~", "");
-        if (!paragraph.at("pPr", "rPr", "del").exists()
-                && !paragraph.at("pPr", "rPr", "moveFrom").exists()
-                && !paragraph.at("pPr", "framePr").get("dropCap").matches("drop|margin")) {
-            String number = numbering.next(
-                    property(paragraph, "pPr", "numPr", "numId").value(),
-                    property(paragraph, "pPr", "numPr", "ilvl").number(0));
-            int level = property(paragraph, "pPr", "outlineLvl").number(9);
-            String before =
-                    level < 6 && !text.isBlank() ? "\n" + "#".repeat(level + 1) + " " + number.stripLeading() : number;
-            text = (text.startsWith(NEW_PAGE) ? NEW_PAGE + before + text.substring(1) : before + text) + "\n";
+        paragraphFormat = outer;
+        if (hasEnd) {
+            int level = format.at("pPr", "outlineLvl").number(9);
+            text = WordPages.prefixed(
+                            level < 6 && !text.isBlank()
+                                    ? "\n" + "#".repeat(level + 1) + " " + number.stripLeading()
+                                    : number,
+                            text)
+                    + "\n";
         }
-        text += dueNotes;
+        text = (format.at("pPr", "pageBreakBefore").isOn() ? WordPages.FRESH : "")
+                + text
+                + WordPages.without(dueNotes.toString())
+                + (paragraph.at("pPr", "sectPr").exists() ? WordPages.SECTION : "")
+                + (beforeNewPage.contains(paragraph.at("pPr", "sectPr")) ? WordPages.FRESH : "");
         dueNotes.replace(0, dueNotes.length(), earlierNotes);
         return text;
     }
 
     private String run(WordPart run) {
-        if (property(run, "rPr", "vanish").isOn()) {
+        Format format = styles.ofRun(run, paragraphFormat);
+        if (format.at("rPr", "vanish").isOn()) {
+            run.all("fldChar").forEach(mark -> fields.next(mark, format));
             return "";
         }
+        Format outer = runFormat;
+        runFormat = format;
         String text = inside(run);
-        if (!run.at("t").exists()) {
+        runFormat = outer;
+        if (!run.at("t").exists() && !run.at("sym").exists()) {
             return text;
         }
-        text = switch (property(run, "rPr", "vertAlign").value()) {
-            case "superscript" -> Notation.raised(text);
-            case "subscript" -> Notation.lowered(text);
-            default -> text;
-        };
-        return property(run, "rPr", "strike").isOn()
-                        || property(run, "rPr", "dstrike").isOn()
-                ? Notation.struck(text)
-                : text;
+        String shown = placed(WordPages.without(text), format);
+        if (format.at("rPr", "strike").isOn() || format.at("rPr", "dstrike").isOn()) {
+            shown = Notation.struck(shown);
+        }
+        return shown.equals(WordPages.without(text)) ? text : WordPages.marks(text) + shown;
     }
 
-    private String row(WordPart row) {
-        var cells = new ArrayList<>(Collections.nCopies(
-                Math.min(MAX_COLUMNS, row.at("trPr", "gridBefore").number(0)), ""));
-        row.all("tc").forEach(cell -> {
-            cells.add(inside(cell));
-            cells.addAll(Collections.nCopies(
-                    Math.clamp(cell.at("tcPr", "gridSpan").number(1), 1, MAX_COLUMNS) - 1, ""));
-        });
+    private static String placed(String text, Format run) {
+        String position = run.at("rPr", "position").value();
+        // A frame may hold a drop cap.
+        int raised = position.matches("-?\\d{1,4}")
+                        && !run.at("pPr", "framePr").exists()
+                        && text.length() <= MAX_RAISED_LENGTH
+                        && !text.contains(" ")
+                ? Integer.parseInt(position)
+                : 0;
+        String alignment = run.at("rPr", "vertAlign").value();
+        return alignment.equals("superscript") || raised >= RAISED
+                ? Notation.raised(text)
+                : alignment.equals("subscript") || raised <= -RAISED ? Notation.lowered(text) : text;
+    }
+
+    private String table(WordPart part) {
+        var table = new Table();
+        return part.all("tr")
+                .filter(row -> !row.at("trPr", "del").exists())
+                .map(row -> row(table, row))
+                .collect(Collectors.joining("", "\n", "\n"));
+    }
+
+    private String row(Table table, WordPart row) {
         // A row that holds a table only lays the page out.
-        return row.all("tbl").findAny().isPresent()
-                ? String.join("", cells)
-                : (cells.stream().anyMatch(cell -> cell.contains(NEW_PAGE)) ? NEW_PAGE : "") + Notation.row(cells)
-                        + "\n";
+        if (row.has("tbl")) {
+            return row.all("tc").map(this::inside).collect(Collectors.joining());
+        }
+        if (row.at("trPr", "gridBefore").number(0) > 0) {
+            table.cell("", row.at("trPr", "gridBefore").number(0));
+        }
+        var marks = new StringBuilder();
+        row.all("tc").filter(cell -> !cell.at("tcPr", "cellDel").exists()).forEach(cell -> {
+            int columns = cell.at("tcPr", "gridSpan").number(1);
+            if (goesOn(cell.at("tcPr", "vMerge"))) {
+                table.cellFromAbove(columns);
+            } else if (goesOn(cell.at("tcPr", "hMerge"))) {
+                table.cellFromLeft();
+            } else {
+                String text = inside(cell);
+                marks.append(WordPages.marks(text));
+                table.cell(WordPages.without(text), columns);
+            }
+        });
+        // Each cell of a row marks the same new page.
+        return marks.substring(0, Math.min(1, marks.length())) + table.endRow();
     }
 
-    private String picture(WordPart drawing) {
-        String boxes = drawing.all("txbxContent").map(this::inside).collect(Collectors.joining());
-        if (!boxes.isBlank()) {
-            dueNotes.append(boxes);
-            return "";
+    private static boolean goesOn(WordPart merge) {
+        return merge.exists() && !merge.value().equals("restart");
+    }
+
+    private String drawing(WordPart drawing) {
+        String boxes = Stream.concat(
+                        drawing.all("txbxContent").map(this::inside),
+                        drawing.all("textpath")
+                                .map(art -> art.get("string"))
+                                .filter(text -> !text.isBlank())
+                                .map(text -> text + "\n"))
+                .collect(Collectors.joining());
+        dueNotes.append(boxes);
+        if (pictures(drawing)
+                > drawing.all("txbxContent").mapToLong(WordText::pictures).sum()) {
+            return omissions.picture(
+                    drawing.all("docPr").findFirst().orElse(WordPart.NONE).get("descr"));
         }
-        if (Stream.of("blip", "imagedata", "chart", "relIds", "contentPart")
-                .flatMap(drawing::all)
-                .findAny()
-                .isEmpty()) {
-            return "";
+        boolean isRule = drawing.all("rect").anyMatch(shape -> shape.get("hr").startsWith("t"));
+        return isRule || !boxes.isBlank() ? "" : omissions.add(Unread.DRAWING, "");
+    }
+
+    private static long pictures(WordPart part) {
+        return part.all("blip").count() + part.all("imagedata").count();
+    }
+
+    /** Web apps write their text as HTML, and programs that merge documents put one into another. Word converts them when it opens the file. */
+    private String embedded(WordPart reference) {
+        byte[] file = parts.referredBy(reference).orElse(new byte[0]);
+        try {
+            return switch (FileKind.of(file)) {
+                        case MAIL -> Mail.body(file, omissions);
+                        case ZIP -> new WordText(new WordPackage(file), omissions).body();
+                        case WEB_PAGE, OTHER -> file.length == 0 ? unknownChunk() : WebPage.orText(file, omissions);
+                        case PDF, OFFICE, PICTURE -> unknownChunk();
+                    }
+                    + "\n";
+        } catch (IOException broken) {
+            return unknownChunk() + "\n";
         }
-        unread.add(Unread.PICTURE);
-        return drawing.all("docPr")
-                .map(each -> each.get("descr").strip())
-                .filter(text -> !text.isEmpty())
-                .findFirst()
-                .map(text -> "[picture: " + text + "]")
-                .orElse("[picture]");
+    }
+
+    private String body() {
+        return document.exists() ? inside(document).replace(WordPages.SECTION, "") : unknownChunk();
+    }
+
+    private String unknownChunk() {
+        return omissions.add(Unread.EMBEDDED, "");
     }
 
     private String note(WordPart reference) {
@@ -249,9 +340,27 @@ final class WordText {
             return "";
         }
         String text = inside(note).strip();
-        String mark = note.name().equals("comment") ? "" : "[^" + ++footnotes + "]";
-        dueNotes.append(mark.isEmpty() ? "[Comment: " + text + "]" : mark + ": " + text)
-                .append('\n');
+        String kind = note.name();
+        if (kind.equals("comment")) {
+            dueNotes.append("[Comment: ").append(text).append("]\n");
+            return "";
+        }
+        // The writer's own sign follows as text, and begins the note.
+        if (reference.get("customMarkFollows").matches("1|true|on")) {
+            dueNotes.append("[Note: ").append(text).append("]\n");
+            return "";
+        }
+        var counting = new Format(List.of(sections.isEmpty() ? WordPart.NONE : sections.getLast(), settings));
+        WordPart format = counting.at(kind + "Pr", "numFmt");
+        String mark = "[^"
+                + NumberFormats.written(
+                        noteCounts.merge(
+                                kind, counting.at(kind + "Pr", "numStart").number(1), (last, _) -> last + 1),
+                        format.exists() || kind.equals("footnote") ? format.value() : "lowerRoman",
+                        "",
+                        omissions)
+                + "]";
+        dueNotes.append(mark).append(": ").append(text).append('\n');
         return mark;
     }
 }

@@ -44,6 +44,18 @@ final class PdfTextTest {
                         + line(90, 700, "not")));
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "m, AAAAAA+SymbolMT, µ",
+        "m, AAAAAA+OpenSymbol, �",
+        "m, SegoeUISymbol, m",
+        "R, Wingdings2, ☑",
+        "\uF052, OpenSymbol, �"
+    })
+    void theKeyThatWasTypedInASymbolFontIsNoLetter(String named, String font, String shown) {
+        assertEquals(shown, Symbols.plain(named, font));
+    }
+
     @Test
     void aTableKeepsItsEmptyCellsInAnyOrderOfDrawing() {
         List<String> cells = rows("Item;Paid out;Paid in", "Bakery;12.40;", "Transfer;;250.00", "Wages;;900.00");

@@ -151,7 +151,7 @@ public final class Documents {
             } else if (packed.size() < MAX_FILES) {
                 packed.add(new Sent(part, bytes, Pages.ALL));
             } else {
-                part.fail("only the last " + MAX_FILES + " PDFs and Word documents of a request are read. Send fewer.");
+                part.fail("only the last " + MAX_FILES + " documents of a request are read. Send fewer.");
             }
         }
         return packed;

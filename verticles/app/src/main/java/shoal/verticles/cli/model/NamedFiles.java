@@ -14,11 +14,11 @@ final class NamedFiles {
     private static final String PICTURES = "png|jpe?g|jfif|webp|gif|bmp|hei[cf]|avif|tiff?|dng";
 
     /** People speak of such files without meaning their content, so a bare name attaches none. */
-    private static final String TEXTS = "txt|md|csv|tsv|log";
+    private static final String TEXTS = "txt|md|csv|tsv|log|html?";
 
     /** Also of files that are not read, so that the user is told. */
-    private static final Pattern ENDING = Pattern.compile(
-            "(?i)\\.(" + PICTURES + "|" + TEXTS + "|pdf|docx?|xlsx?|pptx?|od[tsp]|rtf)(?![\\w/\\\\]|\\.\\w)");
+    private static final Pattern ENDING = Pattern.compile("(?i)\\.(" + PICTURES + "|" + TEXTS
+            + "|pdf|docx?|xlsx?|pptx?|od[tsp]|rtf|eml|mbox|msg|mht|mhtml)(?![\\w/\\\\]|\\.\\w)");
 
     private static final String BEFORE_PATH = " \t\"'`‘“(<[=:,";
     private static final int MAX_LENGTH = 300;

@@ -14,7 +14,7 @@ import shoal.verticles.environment.Environment;
 /** Shows a document as a model gets it. */
 @Command(
         name = "read",
-        description = "Show the text that a model gets of a document: a PDF, a Word document or a text file.",
+        description = "Show the text that a model gets of a document: a PDF, a Word file, a web page, a mail or text.",
         mixinStandardHelpOptions = true)
 public final class ReadCommand implements Callable<Integer> {
     @Parameters(paramLabel = "FILE")
