@@ -199,7 +199,7 @@ KERNEL void choose_experts(
         second = fmax(second, fmin(best, ranks[e]));
         best = fmax(best, ranks[e]);
     }
-    scratch[lane] = best + second;
+    scratch[lane] = rule == BY_SOFTMAX && biases == 0 ? best : best + second;
     BARRIER;
     for (int e = lane; e < experts; e += WIDE_LANES) {
         ranks[e] = place_of(scratch, groups, e / size) < groups_used ? ranks[e] : -INFINITY;

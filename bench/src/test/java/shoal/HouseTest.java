@@ -129,7 +129,7 @@ class HouseTest {
         may("verticles.mesh", "bridge.kernel.group", "codec.base", "codec.group");
         may("verticles.group", "bridge.kernel", "bridge.kernel.group", "bridge.kernel.host", "bridge.model");
         may("verticles.group", "bridge.model.arch", "codec.group", "codec.metainfo", "verticles.mesh");
-        may("verticles.group", "codec.command");
+        may("verticles.group", "codec.command", "codec.gguf");
         may("verticles.inferencestage", "bridge.kernel.host", "bridge.kernel.device");
         may("verticles.coordinator", "codec.group", "codec.member");
         may("codec.group", "codec.pipeline");

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.internal.serving.KvMover;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageLoad;
 import shoal.codec.prefix.PrefixChoice;
@@ -93,7 +94,8 @@ final class KvCache {
         if (lastOrder != null
                 && !lastOrder.isEmpty()
                 && !lastOrder.equals(host.order())
-                && !lastOrder.equals(Provenance.ANY_INEXACT)) {
+                && !lastOrder.equals(
+                        CorrectedOrder.marked(Provenance.ANY_INEXACT, CorrectedOrder.isMarked(lastOrder)))) {
             mover.cancelCopies(_ -> true);
         }
         lastOrder = host.order();

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Drafting;
@@ -269,7 +270,8 @@ final class ModelReplica {
                     ? null
                     : memory.exact()
                             ? stages.order()
-                            : Int8Order.marked(Provenance.ANY_INEXACT, Int8Order.isMarked(stages.order()));
+                            : CorrectedOrder.foreign(
+                                    Provenance.ANY_INEXACT, stages.order(), Int8Order.isMarked(stages.order()));
         }
 
         /** The journal knows only the primary's provenance. */
@@ -379,6 +381,13 @@ final class ModelReplica {
                             new EngineEffect.Note(
                                     true,
                                     "stages took over that add or round numbers in another way; tokens may differ from here on"));
+        }
+        if (CorrectedOrder.isMixed(stages.order()) && !before.equals(stages.order())) {
+            context.out()
+                    .accept(new EngineEffect.Note(
+                            true,
+                            "some stages run Shoal 0.5 or older, which computes this model otherwise than its publisher;"
+                                    + " answers are inexact until these machines are upgraded"));
         }
         // New stages end the prefix cache, so only running sequences carry values over.
         var fresh = Provenance.of(stages.order());

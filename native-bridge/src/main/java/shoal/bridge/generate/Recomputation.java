@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SumOrder;
@@ -29,6 +30,7 @@ import shoal.codec.audit.HashChain;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.wire.ActivationCodec;
 import shoal.codec.wire.SamplingState;
 
@@ -91,14 +93,17 @@ public final class Recomputation implements AutoCloseable {
 
     /** Whether these kernels get the very bits of a stage that was set up so. */
     public static boolean canRepeat(StageSetup setup) {
-        return setup.order().equals(SumOrder.NAME);
+        return setup.order().equals(CorrectedOrder.marked(SumOrder.NAME, CorrectedOrder.isMarked(setup.order())));
     }
 
     /** Opens the layers as the stage had them. The kernels must keep {@link SumOrder}. */
     public static Stage open(TensorSource file, StageSetup setup, Kernels kernels) {
         Architectures.requireGenerator(file.header());
         return Architectures.open(
-                file, setup.layers(), StageSettings.of(kernels, setup.contextLength(), CacheFormat.of(setup.cache())));
+                file,
+                setup.layers(),
+                StageSettings.of(kernels, setup.contextLength(), CacheFormat.of(setup.cache())),
+                CorrectedOrder.isMarked(setup.order()) ? Corrections.of(file.header()) : Corrections.NONE);
     }
 
     public int length() {

@@ -1,12 +1,14 @@
 package shoal.bridge.kernel;
 
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.Internal;
 
 /**
  * How a router's logits become experts and their weights. Among equals the lower index wins.
  *
  * @param bias is added to the scores for the choice, but not for the weights
- * @param groupsUsed experts come only from the groups whose best two have the highest sum
+ * @param groupsUsed experts come only from the groups whose best two have the highest sum; by softmax without a bias, as in
+ *     DeepSeek V2, from those whose best one is highest
  * @param table (vocabulary, used); if it is there, the token's id alone chooses
  * @param normalise whether the chosen weights are divided by their sum
  * @param scale multiplies the weights after that
@@ -27,6 +29,16 @@ public record Routing(
         SIGMOID,
         ROOT_OF_SOFTPLUS,
         LOGIT
+    }
+
+    /**
+     * How many of its best experts make a group's score. rows.cl has the same rule.
+     *
+     * @hidden
+     */
+    @Internal
+    public int scoredOfGroup() {
+        return score == Score.SOFTMAX && bias == null ? 1 : 2;
     }
 
     /** The highest scores win. */

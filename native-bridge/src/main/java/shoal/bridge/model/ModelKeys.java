@@ -82,6 +82,8 @@ public final class ModelKeys {
             case MetadataValue.Bool(boolean flag) -> String.valueOf(flag).equals(wanted);
             case MetadataValue.UInt32 _ ->
                 String.valueOf(header.requiredLong(key)).equals(wanted);
+            case MetadataValue.Float32 number
+            when String.valueOf(number.value()).equals(wanted) -> true;
             case MetadataValue other -> other.equals(header.metadata().get(header.architecture() + "." + wanted));
         };
     }

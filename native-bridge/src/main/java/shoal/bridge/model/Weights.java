@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PagedWeights;
@@ -23,6 +24,7 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.internal.Internal;
 
 /** Hands a source's tensors to kernels, each checked by name, shape and type first. */
 public final class Weights {
@@ -41,9 +43,27 @@ public final class Weights {
     private final Set<String> taken = new HashSet<>();
     private final Set<String> kinds = new HashSet<>();
 
+    private @Nullable Corrections corrections;
+
     public Weights(TensorSource source, Kernels kernels) {
         this.source = source;
         this.kernels = kernels;
+    }
+
+    /** @hidden */
+    @Internal
+    public Weights(TensorSource source, Kernels kernels, Corrections corrections) {
+        this(source, kernels);
+        this.corrections = corrections;
+    }
+
+    /** @hidden */
+    @Internal
+    public Corrections corrections() {
+        if (corrections == null) {
+            corrections = Corrections.of(header());
+        }
+        return corrections;
     }
 
     public Gguf header() {

@@ -17,6 +17,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvDirectory;
 import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
@@ -88,8 +89,10 @@ public final class KvTransfers implements KvMover {
         // An inexact conversation goes on with any kernels, and inexact kernels go on with what CPUs have read.
         List<String> orders = wish.mayBeForeign()
                 ? List.of(
-                        Provenance.of(own.order()).exact() ? own.order() : network.cpuOrder(),
-                        Int8Order.marked(Provenance.ANY_INEXACT, Int8Order.isMarked(own.order())))
+                        Provenance.of(own.order()).exact()
+                                ? own.order()
+                                : CorrectedOrder.foreign(network.cpuOrder(), own.order(), false),
+                        CorrectedOrder.foreign(Provenance.ANY_INEXACT, own.order(), Int8Order.isMarked(own.order())))
                 : List.of(own.order());
         var queries = new ArrayList<KvDirectory.Query>();
         orders.forEach(order ->

@@ -144,9 +144,11 @@ final class ExpertLowering {
             return ranks;
         }
         Tensor groups = tensors.reshape(ranks, ranks.size(0) / rule.groups(), rule.groups(), graph.rows());
-        Tensor bestTwo = tensors.reshape(pick(groups, tensors.highest(groups, 2)), 2, rule.groups(), graph.rows());
+        int count = rule.scoredOfGroup();
+        Tensor scored =
+                tensors.reshape(pick(groups, tensors.highest(groups, count)), count, rule.groups(), graph.rows());
         Tensor best = tensors.highest(
-                tensors.reshape(tensors.sumRows(bestTwo), rule.groups(), graph.rows()), rule.groupsUsed());
+                tensors.reshape(tensors.sumRows(scored), rule.groups(), graph.rows()), rule.groupsUsed());
         Tensor none = tensors.apply(Fn.FILL, groups, Float.NEGATIVE_INFINITY);
         return tensors.reshape(tensors.apply(Fn.SET_ROWS, none, tensors.rows(groups, best), best), ranks.shape());
     }

@@ -92,7 +92,7 @@ final class Router {
                 second = Math.max(second, Math.min(best, ranks[e]));
                 best = Math.max(best, ranks[e]);
             }
-            sums[group] = best + second;
+            sums[group] = rule.scoredOfGroup() == 1 ? best : best + second;
         }
         for (int i = 0; i < rule.groupsUsed(); i++) {
             takeBest(sums);

@@ -5,6 +5,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.model.CacheSetting;
+import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageProgram;
@@ -141,6 +142,13 @@ public final class Architectures {
      * @throws MalformedException naming the key or tensor that is missing, wrong, or not supported
      */
     public static Stage open(TensorSource source, LayerRange range, StageSettings settings) {
+        config(source.header()); // Its refusals name the allowed values.
+        return open(source, range, settings, Corrections.of(source.header()));
+    }
+
+    /** @hidden */
+    @Internal
+    public static Stage open(TensorSource source, LayerRange range, StageSettings settings, Corrections corrections) {
         Gguf header = source.header();
         Architecture architecture = of(header);
         ModelConfig config = architecture.config(header);
@@ -148,7 +156,7 @@ public final class Architectures {
         CacheFormat format = cacheFormat(header, settings.cacheFormat());
         ModelLayout layout = layout(header);
         int contextLength = Math.min(settings.maxContext(), config.contextLength());
-        Weights weights = new Weights(source, settings.kernels());
+        Weights weights = new Weights(source, settings.kernels(), corrections);
         StageProgram program = architecture.program(config, range, weights, contextLength);
         weights.requireAllTaken(range, StageExtras.blocks(header));
         StageMemory memory =

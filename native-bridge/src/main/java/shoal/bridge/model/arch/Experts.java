@@ -1,6 +1,7 @@
 package shoal.bridge.model.arch;
 
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
@@ -102,15 +103,20 @@ final class Experts {
                         keys.name("expert_gating_func") + " is " + function + ", supported are 1, 2 and 4");
         };
         boolean grouped = keys.bounded("expert_group_count", 1, 0, Math.clamp(experts / 2, 1, MAX_GROUPS)) > 1;
-        int groups = grouped ? keys.divisor("expert_group_count", experts) : 1;
+        Corrections corrections = layer.weights.corrections();
+        int groups = grouped ? keys.divisor("expert_group_count", experts) : Math.max(1, corrections.expertGroups());
         int groupsUsed = grouped
                 ? keys.bounded(
                         "expert_group_used_count", null, Math.ceilDiv(config.expertsUsed(), experts / groups), groups)
-                : 1;
+                : Math.max(1, corrections.expertGroupsUsed());
         boolean hashed = layer.index() < hashLayers(keys);
+        float[] bias = hashed ? null : layer.weights.optionalVector(layer.tensor("exp_probs_b.bias"), experts);
+        if (bias == null && groups > 1 && score == Routing.Score.SOFTMAX && !corrections.groupsByBest()) {
+            bias = new float[experts]; // With a bias, groups count by their best two.
+        }
         return new Routing(
                 score,
-                hashed ? null : layer.weights.optionalVector(layer.tensor("exp_probs_b.bias"), experts),
+                bias,
                 groups,
                 groupsUsed,
                 hashed

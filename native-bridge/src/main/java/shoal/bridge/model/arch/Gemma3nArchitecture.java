@@ -11,6 +11,7 @@ import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 
 /**
  * Gemma 3n: Gemma 4's E2B with AltUp (Baykal et al. 2023). A layer computes one of four streams, and predicts and corrects all. The
@@ -97,10 +98,18 @@ final class Gemma3nArchitecture implements Architecture {
 
     private static void feedForward(Layer layer, Slot in) {
         int width = layer.denseWidth();
+        double usual = layer.index() < SPARSE_LAYERS ? CUT_OFF : 0;
+        if (layer.metadata.has("activation_sparsity_scale")
+                && Math.abs(layer.metadata.positiveOfLayer("activation_sparsity_scale", layer.index(), 0) - usual)
+                        > 1e-4) {
+            throw new MalformedException(layer.metadata.name("activation_sparsity_scale") + " differs in layer "
+                    + layer.index() + " from that of E2B and E4B, which are supported");
+        }
         Slot gate = layer.linear("ffn_gate", in, width);
         Slot up = layer.linear("ffn_up", in, width);
         if (layer.index() < SPARSE_LAYERS) {
             // Only what exceeds the cut-off passes. The mean of value times z-score is the standard deviation.
+            // Google takes that of a population, which is 0.006 % less: too little to give up the bits of Shoal 0.5.
             Slot scores = layer.slot("z-scores", width);
             layer.add(new Op.LayerNorm(gate, Scope.filled(width, 1), null, Float.MIN_NORMAL, scores));
             Slot deviation = layer.scale(layer.dots(gate, scores, 1), 1.0 / width);

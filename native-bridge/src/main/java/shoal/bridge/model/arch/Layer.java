@@ -157,18 +157,23 @@ final class Layer extends Scope {
 
     /** Attention temperature, if the file asks for it: queries grow with each period of positions that a key names. */
     void temper(Slot queries, String periodKey) {
-        float growth = metadata.positiveUnlessZero("attention.temperature_scale", 0);
+        float assumed = weights.corrections().queryGrowth();
+        float growth = metadata.positiveUnlessZero("attention.temperature_scale", assumed);
+        String period = assumed > 0 ? "rope.scaling.original_context_length" : periodKey;
         if (growth > 0) {
             add(new RowOp.ScaleByPosition(
-                    queries,
-                    growth,
-                    metadata.bounded(periodKey, config.contextLength(), 1, ModelConfig.MAX_CONTEXT),
-                    0));
+                    queries, growth, metadata.bounded(period, config.contextLength(), 1, ModelConfig.MAX_CONTEXT), 0));
         }
     }
 
     void store() {
         add(new Op.Store(part(ATTENTION), keys(), values()));
+    }
+
+    /** A file may list the layers that have rope. Each published model of a family has the same. */
+    void requireRope(boolean isTurned) {
+        int usual = isTurned ? 1 : 0;
+        metadata.ofLayer("attention.rope_pattern", index(), usual, usual, usual);
     }
 
     /** The operation that fills {@link #attended}; it is not added. */

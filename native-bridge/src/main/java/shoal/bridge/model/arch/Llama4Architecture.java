@@ -40,6 +40,7 @@ final class Llama4Architecture implements Architecture {
         stage.embed();
         for (Layer layer : stage.layers()) {
             int chunk = layer.useOwnHeads().window();
+            layer.requireRope(chunk > 0);
             layer.norm("attn_norm");
             layer.project();
             if (chunk == 0) {

@@ -84,7 +84,8 @@ final class LlamaArchitecture implements Convertible {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);
-            layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
+            layer.attend(new Op.Scores(
+                    StageBlocks.usualScale(config), weights.corrections().window(), 0, null));
             layer.addDelta();
             layer.norm("ffn_norm");
             if (config.experts() > 0) {

@@ -9,8 +9,7 @@ import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
 
 /**
- * Phi 3 and 4: fused matrices; LongRoPE has long and short factors, taken by the context length. The window keys of
- * these files are not followed, as in llama.cpp.
+ * Phi 3 and 4: fused matrices; LongRoPE has long and short factors, taken by the context length.
  */
 final class Phi3Architecture implements Architecture {
     @Override
@@ -27,7 +26,8 @@ final class Phi3Architecture implements Architecture {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);
-            layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
+            layer.attend(new Op.Scores(
+                    StageBlocks.usualScale(config), weights.corrections().window(), 0, null));
             layer.addDelta();
             layer.norm("ffn_norm");
             layer.gatedFused(Op.Gating.SILU);

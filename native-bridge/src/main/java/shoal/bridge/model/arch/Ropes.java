@@ -2,6 +2,7 @@ package shoal.bridge.model.arch;
 
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
@@ -39,7 +40,7 @@ final class Ropes {
         switch (type) {
             case "none" -> {}
             case "yarn" -> {
-                interpolate(keys, config, base, originalContext, factor, frequencies);
+                interpolate(keys, weights.corrections(), config, base, originalContext, factor, frequencies);
                 magnitude *= 1 + 0.1 * StrictMath.log(factor);
             }
             case null -> scale(frequencies, factor);
@@ -102,16 +103,19 @@ final class Ropes {
     /** YaRN (Peng et al. 2023, section 3.2): slow pairs are interpolated, fast ones left alone, those between mixed. */
     private static void interpolate(
             MetadataKeys keys,
+            Corrections corrections,
             ModelConfig config,
             float base,
             int originalContext,
             float factor,
             double[] frequencies) {
-        double fast = keys.positive("rope.scaling.yarn_beta_fast", 32f);
+        double fast = keys.positive(
+                "rope.scaling.yarn_beta_fast", corrections.yarnBetaFast() > 0 ? corrections.yarnBetaFast() : 32f);
         double slow = keys.positive("rope.scaling.yarn_beta_slow", 1f);
-        double low = Math.max(0, Math.floor(pairOfTurns(config, base, originalContext, fast)));
-        double high =
-                Math.min(config.ropeDimensions() - 1.0, Math.ceil(pairOfTurns(config, base, originalContext, slow)));
+        double first = pairOfTurns(config, base, originalContext, fast);
+        double last = pairOfTurns(config, base, originalContext, slow);
+        double low = Math.max(0, corrections.exactYarnBounds() ? first : Math.floor(first));
+        double high = Math.min(config.ropeDimensions() - 1.0, corrections.exactYarnBounds() ? last : Math.ceil(last));
         for (int i = 0; i < frequencies.length; i++) {
             double ramp = Math.clamp((i - low) / Math.max(0.001, high - low), 0.0, 1.0);
             frequencies[i] = frequencies[i] / factor * ramp + frequencies[i] * (1 - ramp);

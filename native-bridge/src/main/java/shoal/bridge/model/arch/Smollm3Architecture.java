@@ -51,7 +51,9 @@ final class Smollm3Architecture implements Convertible {
         for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
-            if ((layer.index() + 1) % LAYERS_PER_PLAIN_ONE != 0) {
+            boolean isTurned = (layer.index() + 1) % LAYERS_PER_PLAIN_ONE != 0;
+            layer.requireRope(isTurned);
+            if (isTurned) {
                 layer.rope(rope);
             }
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));

@@ -24,7 +24,8 @@ final class Starcoder2Architecture implements Architecture {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);
-            layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
+            layer.attend(new Op.Scores(
+                    StageBlocks.usualScale(config), weights.corrections().window(), 0, null));
             layer.addDelta();
             layer.norm("ffn_norm");
             layer.gelu(Op.Gelu::new);

@@ -199,7 +199,7 @@ class ArchitecturesTest {
     }
 
     private static ModelFile open(String name) throws IOException {
-        return ModelFile.open(SharedData.file("testdata/arch/" + name));
+        return ModelFile.open(References.shared("arch", name));
     }
 
     /** The same model with its MXFP4 tensors as floats, which is what "exact" was computed from. */

@@ -2,8 +2,11 @@ package shoal.bridge.model.arch;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -13,6 +16,11 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.bridge.model.ModelFile;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.GgufReader;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
+import shoal.codec.gguf.TensorInfo;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -50,12 +58,32 @@ final class References {
                 .map(model -> DynamicTest.dynamicTest(title + model.get("name").asString(), () -> {
                     Path path = recorded
                             ? made(model.get("name").asString() + "-tiny")
-                            : SharedData.file("testdata/" + folder + "/"
-                                    + model.get("file").asString());
+                            : shared(folder, model.get("file").asString());
                     try (ModelFile file = ModelFile.open(path)) {
                         check.run(file, model);
                     }
                 }));
+    }
+
+    /** llama.cpp rounds the bounds of gpt-oss's YaRN. Its results are those of a file that asks for that. */
+    static Path shared(String folder, String name) throws IOException {
+        Path path = SharedData.file("testdata/" + folder + "/" + name);
+        if (!name.equals("gpt-oss.gguf")) {
+            return path;
+        }
+        byte[] model = Files.readAllBytes(path);
+        Gguf old = GgufReader.read(MemorySegment.ofArray(model));
+        var metadata = new LinkedHashMap<>(old.metadata());
+        metadata.put("gpt-oss.rope.scaling.yarn_truncate", new MetadataValue.Bool(true));
+        GgufWriter.Written written = GgufWriter.write(metadata, old.tensors());
+        byte[] edited = Arrays.copyOf(written.header(), (int) written.fileSize());
+        for (TensorInfo tensor : old.tensors()) {
+            long to = written.gguf().fileOffset(written.gguf().requiredTensor(tensor.name()));
+            System.arraycopy(model, (int) old.fileOffset(tensor), edited, (int) to, (int) tensor.sizeBytes());
+        }
+        Path copy = Files.write(Files.createTempFile("shoal-", name), edited);
+        copy.toFile().deleteOnExit();
+        return copy;
     }
 
     static JsonNode recorded(String family) {

@@ -2,10 +2,12 @@ package shoal.verticles.group;
 
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
+import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
@@ -14,9 +16,11 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
@@ -219,6 +223,13 @@ public final class GroupVerticle extends VerticleBase {
             }
         }
         throw noOrders();
+    }
+
+    /** What a leader and its helpers compare. A corrected model has the steps of Shoal 0.5, and other numbers. */
+    static Hash256 agreement(Hash256 schedule, Gguf header) {
+        return Corrections.applyTo(header)
+                ? Hash256.sha256(CorrectedOrder.marked(schedule.toHex(), true).getBytes(StandardCharsets.UTF_8))
+                : schedule;
     }
 
     /** An old leader looks for these very words. */

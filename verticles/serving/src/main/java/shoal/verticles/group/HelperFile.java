@@ -25,6 +25,7 @@ import shoal.bridge.model.Presence;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.ByteRange;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.Addresses;
@@ -132,6 +133,10 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
             }
         }
         file.settle(SETTLING_NANOS);
+    }
+
+    Gguf header() {
+        return file.header();
     }
 
     /** A helper with an empty cache. Its rows do not depend on the two settings. */

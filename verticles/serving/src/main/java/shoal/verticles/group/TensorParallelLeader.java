@@ -146,7 +146,7 @@ final class TensorParallelLeader implements Membership {
                     rank,
                     open.contextLength(),
                     lead.cacheFormat().label(),
-                    lead.schedule(),
+                    GroupVerticle.agreement(lead.schedule(), open.source().header()),
                     key);
             asked.add(ask(rank, invite, GroupMessage.Listening.class, INVITATION)
                     .compose(listening -> probe(rank, listening.port()).map(listening))

@@ -118,7 +118,8 @@ final class TensorParallelWorker implements Membership {
         Future<GroupMessage> listening = idle.transform(_ -> Blocking.run(around.context(), "invited", () -> {
                     held.load();
                     HelperStage helper = held.helper(invite.contextLength(), CacheFormat.of(invite.cacheType()));
-                    if (!helper.schedule().equals(invite.schedule())) {
+                    if (!GroupVerticle.agreement(helper.schedule(), held.header())
+                            .equals(invite.schedule())) {
                         throw new CommandException(
                                 "its version computes this model in other steps; give both machines the same version");
                     }

@@ -82,7 +82,7 @@ final class KvBackupReceiver {
         boolean int8 = Int8Order.isMarked(order);
         boolean switches = stage != null
                 && !host.hasCache(stage, int8)
-                && Int8Order.unmarked(order).equals(host.order())
+                && Int8Order.unmarked(order).equals(Int8Order.unmarked(host.orderOf(stage)))
                 && stream.peer().isTrusted()
                 && !isInUse.test(stage);
         if (stage == null || !switches && !order.equals(host.orderOf(stage))) {

@@ -20,6 +20,7 @@ import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.model.CacheSetting;
+import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -45,6 +46,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.ErrorCode;
@@ -291,9 +293,14 @@ public final class StageHost implements AutoCloseable {
         return order;
     }
 
+    /** The same for one model. */
+    public static String orderOf(String ofKernels, Gguf header) {
+        return CorrectedOrder.marked(ofKernels, Corrections.applyTo(header));
+    }
+
     /** The same with the mark of the stage's KV cache. */
     String orderOf(Stage stage) {
-        return Int8Order.marked(order, stage.cacheFormat() == CacheFormat.INT8);
+        return Int8Order.marked(orderOf(order, stage.source().header()), stage.cacheFormat() == CacheFormat.INT8);
     }
 
     /** The same for kernels outside a node. */

@@ -66,7 +66,7 @@ record TranscriptService(Peers endpoint, Profile profile, StageHost host, Comput
                         question,
                         task.term().model(),
                         file,
-                        host.order(),
+                        StageHost.orderOf(host.order(), stage.stage().source().header()),
                         stage.stage().cacheFormat());
     }
 

@@ -14,10 +14,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.Corrections;
+import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.PrefillReader;
 import shoal.bridge.prefix.WholeModel;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.ErrorCode;
@@ -157,10 +160,12 @@ public final class PrefillVerticle extends VerticleBase {
             return bus.ask(Addresses.WHOLE_MODEL, new Local.AskWholeModel(model, false))
                     .compose(whole -> speed(model, whole).compose(nanos -> {
                         offered = model;
+                        Stage first = whole.stages().getFirst().stage();
                         var kind = new StateKind(
                                 model,
-                                own,
-                                whole.stages().getFirst().stage().cacheFormat().label());
+                                CorrectedOrder.marked(
+                                        own, Corrections.applyTo(first.source().header())),
+                                first.cacheFormat().label());
                         return stream.send(
                                 new PrefillMessage.Offer(peers.nodeId(), kind, nanos, whole.mostTokens()).toFrame());
                     }));

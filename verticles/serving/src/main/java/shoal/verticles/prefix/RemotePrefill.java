@@ -22,6 +22,7 @@ import shoal.bridge.prefix.PrefillReceiver;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.prefix.PrefillChoice;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
@@ -124,6 +125,11 @@ public final class RemotePrefill implements PromptSource {
             PrefillMessage.Offer offer = line.next(PrefillMessage.Offer.class, until);
             if (!offer.kind().model().equals(kind.get().model()) || offer.mostTokens() < tokens.length) {
                 throw new IOException("it takes only " + offer.mostTokens() + " tokens of its model");
+            }
+            if (CorrectedOrder.isMarked(offer.kind().order())
+                    != CorrectedOrder.isMarked(kind.get().order())) {
+                throw new IOException(
+                        "its version of Shoal computes this model otherwise than the publisher. Upgrade it");
             }
             CacheFormat type = sent == CacheFormat.INT8 && !line.knowsInt8() ? CacheFormat.F16 : sent;
             PrefillChoice choice = choose(

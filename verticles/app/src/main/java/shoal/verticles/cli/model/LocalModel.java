@@ -186,7 +186,7 @@ public final class LocalModel implements AutoCloseable {
 
     /** Names how its kernels add numbers. */
     public String order() {
-        return StageHost.orderOf(kernels);
+        return StageHost.orderOf(StageHost.orderOf(kernels), header());
     }
 
     public CacheFormat cacheFormat() {

@@ -22,6 +22,7 @@ import shoal.bridge.prefix.PrefixFile;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.prefix.PageHashes;
@@ -174,6 +175,11 @@ final class PrefixAddCommand implements Callable<Integer> {
             throw new IOException(
                     prefix + " is of the model file " + its.model().toShortHex() + ", and " + model + " is "
                             + own.model().toShortHex() + ". Use the same file, or make the prefix here.");
+        }
+        if (CorrectedOrder.isMarked(its.order()) != CorrectedOrder.isMarked(own.order())) {
+            throw new IOException(
+                    prefix + " was computed by Shoal 0.5 or older, which computes this model otherwise than"
+                            + " its publisher. Make the prefix again.");
         }
         if (!its.equals(own)) {
             throw new IOException(prefix + " was computed with a cache of " + its.cache() + " in the order '"

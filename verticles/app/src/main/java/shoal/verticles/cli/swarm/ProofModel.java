@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.Recomputation;
 import shoal.bridge.hash.BlockHashers;
@@ -28,6 +29,7 @@ import shoal.codec.audit.SignedClaim;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.SamplingState;
 import shoal.verticles.cli.files.Models;
@@ -131,6 +133,13 @@ final class ProofModel implements AutoCloseable {
                 .map(Receipt.Share::claim)
                 .anyMatch(signed ->
                         signed != null && signed.claim().setup().cache().equals(CacheFormat.INT8.label()));
+        List<String> signedOrders = shares.stream()
+                .map(Receipt.Share::claim)
+                .flatMap(signed -> signed == null
+                        ? Stream.empty()
+                        : Stream.of(signed.claim().setup().order()))
+                .toList();
+        boolean isCorrected = signedOrders.isEmpty() || signedOrders.stream().anyMatch(CorrectedOrder::isMarked);
         var setups = new ArrayList<StageSetup>();
         for (Receipt.Share share : shares) {
             SignedClaim own = share.claim();
@@ -150,7 +159,7 @@ final class ProofModel implements AutoCloseable {
                                     root,
                                     root,
                                     share.layers(),
-                                    SumOrder.NAME,
+                                    CorrectedOrder.marked(SumOrder.NAME, isCorrected),
                                     (hasInt8 ? CacheFormat.INT8 : CacheFormat.F16).label(),
                                     Integer.MAX_VALUE,
                                     input,
