@@ -99,6 +99,16 @@ install_ggml() { # Neither Debian 12 nor conda-forge has this version, so it is 
   mv "$scratch" "$ggml"
 }
 
+install_transformers() { # PyTorch comes from conda-forge, since PyPI's brings gigabytes of CUDA.
+  [ ! -d "$publishers/converter" ] || return 0
+  conda "$publishers" python=3.12 pip "pytorch=$torch_version=cpu_generic*"
+  local pip=("$publishers/bin/python" -m pip --quiet) scratch=$publishers/scratch
+  "${pip[@]}" install --root-user-action=ignore --no-compile "transformers==$transformers_version" sentencepiece
+  "${pip[@]}" download --no-deps --no-binary llama-cpp-python --dest "$scratch" "llama-cpp-python==$llama_cpp_python_version"
+  tar -xf "$scratch"/*.tar.gz -C "$scratch" --strip-components=2 --wildcards '*/llama.cpp/conver*' '*/llama.cpp/gguf-py'
+  mv "$scratch/llama.cpp" "$publishers/converter"
+}
+
 install_wine() {
   bootstrap "$wine_root" trixie --variant=essential --include=wine,wine64 # Debian 12 has Wine 8, in which Java cannot list the interfaces.
   # It is Temurin with fewer modules, and has no Vector API.

@@ -1,0 +1,83 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
+import tools.jackson.databind.JsonNode;
+
+/** Shoal 0.5 computes gpt-oss otherwise than its publisher. Its machines still take part, and its receipts still hold. */
+@Tag("deep")
+@Tag("publishers")
+final class CorrectedFamilyIT {
+    private static final String PROMPT = "Once upon a time there was a boat. ".repeat(5);
+    private static final List<String> LOCAL = List.of("--port=0", "--listen-addr=127.0.0.1");
+
+    @TempDir
+    private Path directory;
+
+    private Path model;
+
+    @BeforeEach
+    void write() throws IOException {
+        model = directory.resolve("model.gguf");
+        RandomModel.write(Recipe.of("gpt-oss-tiny"), FileType.F32, true, 1, model, _ -> {});
+    }
+
+    private static JsonNode ask(String api, boolean receipt) throws Exception {
+        return Checkout.JSON.readTree(ClientPrograms.run(new ProcessBuilder(
+                "curl",
+                "-sS",
+                "--fail-with-body",
+                api + "/completions",
+                "--json",
+                Checkout.JSON.writeValueAsString(Map.of(
+                        "prompt", PROMPT, "max_tokens", 20, "temperature", 0, "logprobs", 1, "receipt", receipt)))));
+    }
+
+    @Test
+    void theReceiptsOfBothVersionsHold() throws Exception {
+        try (var testbed = Checkout.processes(directory)) {
+            Run old = testbed.on("old")
+                    .launch(EarlierVersion.FIFTH.command("up", model.toString(), LOCAL.get(0), LOCAL.get(1)));
+            old.awaitLine("ready on ");
+            JsonNode itsAnswer = ask(Computer.api(old), true);
+            Computer desk = testbed.on("desk").up(model.toString()).awaitLine("ready on ");
+            JsonNode ours = ask(desk.api(), true);
+
+            assertNotEquals(itsAnswer.at("/choices/0/logprobs"), ours.at("/choices/0/logprobs"));
+            for (JsonNode answer : List.of(itsAnswer, ours)) {
+                assertEquals(answer == ours, answer.toString().contains(", corrected"), answer::toString);
+                Path file = Files.writeString(directory.resolve("answer.json"), answer.toString());
+                desk.command("verify", file.toString(), "--model=" + model);
+            }
+        }
+    }
+
+    @Test
+    void anAnswerOverBothVersionsIsInexactAndTheLogSaysWhy() throws Exception {
+        try (var testbed = Checkout.processes(directory)) {
+            Computer desk = testbed.on("desk").up(model.toString(), Checkout.SPLIT);
+            testbed.on("old")
+                    .launch(EarlierVersion.FIFTH.command("join", desk.firstInvitation(), LOCAL.get(0), LOCAL.get(1)));
+            desk.awaitLog("computes this model otherwise than its publisher");
+
+            JsonNode answer = ask(desk.api(), false);
+            assertTrue(answer.toString().contains("\"exact\":false"), answer::toString);
+        }
+    }
+}
