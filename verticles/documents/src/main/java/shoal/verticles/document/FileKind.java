@@ -45,6 +45,11 @@ public enum FileKind {
     /** Sites serve lines with so many tags or blocks, and nobody writes them by hand. A small file costs little as source. */
     private static final int SERVED_LINE_SIGNS = 100;
 
+    /** A site's menus and footer have so many links, and a page's source gets them from templates. */
+    private static final int SERVED_LINKS = 50;
+
+    private static final Pattern LINK = Pattern.compile("(?i)<a\\s[^<>]{0,500}href=[\"']?(https?:|/)");
+
     private static final int SERVED_BYTES = 20_000;
 
     public static FileKind of(byte[] file) {
@@ -86,11 +91,21 @@ public enum FileKind {
     }
 
     private static boolean isServed(byte[] html) {
+        if (html.length <= SERVED_BYTES) {
+            return false;
+        }
+        if (LINK.matcher(new String(html, StandardCharsets.ISO_8859_1))
+                        .results()
+                        .limit(SERVED_LINKS)
+                        .count()
+                == SERVED_LINKS) {
+            return true;
+        }
         int signs = 0;
         for (int i = 0; i < html.length && signs < SERVED_LINE_SIGNS; i++) {
             signs = html[i] == '\n' ? 0 : html[i] == '<' || html[i] == '{' ? signs + 1 : signs;
         }
-        return html.length > SERVED_BYTES && signs >= SERVED_LINE_SIGNS;
+        return signs >= SERVED_LINE_SIGNS;
     }
 
     /** Whether a process of its own reads it. */

@@ -35,6 +35,7 @@ final class Mail {
         var omissions = new Omissions();
         var text = new StringBuilder();
         String bytes = new String(file, StandardCharsets.ISO_8859_1).replaceFirst("^\u00ef\u00bb\u00bf", "");
+        bytes = bytes.contains("\n") ? bytes : bytes.replace('\r', '\n');
         try {
             for (String mail : bytes.startsWith("From ") ? NEXT_MAIL.split(bytes) : new String[] {bytes}) {
                 text.append(new Mail(omissions).message(parse(mail.getBytes(StandardCharsets.ISO_8859_1))))

@@ -57,6 +57,9 @@ final class MailTest {
     void eachMailOfAMailboxIsRead() throws Exception {
         String mail = "From - Mon May 04 10:00:00 2026\nFrom: %s\nContent-Transfer-Encoding: base64\n\n%s\n\n";
         assertEquals(
+                "From: b\n\nBus",
+                read(mail.formatted("b", "QnVz").replace('\n', '\r')).text());
+        assertEquals(
                 "From: a\n\nFähre\n\nFrom: b\n\nBus",
                 read(mail.formatted("a", "RsOkaHJl") + mail.formatted("b", "QnVz"))
                         .text());

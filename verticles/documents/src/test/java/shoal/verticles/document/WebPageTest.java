@@ -59,6 +59,8 @@ final class WebPageTest {
     void aPageAsASiteServesItIsReadTooUnlessOnlyScriptsFillIt() throws Exception {
         String script = "<script>" + "function f(){return 1}".repeat(1000) + "</script>";
         assertEquals("Tide", read("<!doctype html>" + script + "<p>Tide").text());
+        String menu = "<a class=a href=/a></a>\n".repeat(1000);
+        assertEquals("Tide", read("<!doctype html>" + menu + "<p>Tide").text());
         assertEquals(DocumentFault.EMPTY_PAGE, read("<!doctype html>" + script).fault());
     }
 
