@@ -1,6 +1,7 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -65,6 +66,32 @@ final class CorrectedFamilyIT {
                 Path file = Files.writeString(directory.resolve("answer.json"), answer.toString());
                 desk.command("verify", file.toString(), "--model=" + model);
             }
+        }
+    }
+
+    @Test
+    void aPrefixOfTheOlderVersionIsNeitherUsedNorTaken() throws Exception {
+        String text = "--text-file=" + Files.writeString(directory.resolve("text"), PROMPT);
+        try (var testbed = Checkout.processes(directory)) {
+            Computer desk = testbed.on("desk");
+            String[] make = {"prefix", "make", model.toString(), text, "--json"};
+            String[] generate = {"generate", "--model=" + model, "--prompt=" + PROMPT + "So", "--tokens=1", "--json"};
+            String file = desk.launch(EarlierVersion.FIFTH.command(make))
+                    .awaitSuccess()
+                    .json()
+                    .get("file")
+                    .asString();
+
+            assertFalse(desk.attempt(generate).json().has("cached_tokens"));
+            Run adding = testbed.on("laptop")
+                    .attempt(
+                            "prefix",
+                            "add",
+                            model.toString(),
+                            directory.resolve("desk").resolve(file).toString());
+            assertTrue(adding.said().contains("Shoal 0.5"), adding::said);
+            desk.command(make);
+            assertTrue(desk.attempt(generate).json().has("cached_tokens"));
         }
     }
 
