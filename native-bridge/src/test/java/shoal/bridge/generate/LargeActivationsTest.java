@@ -104,6 +104,9 @@ class LargeActivationsTest {
                 Kernels kernels = kernels(name)) {
             float[] expected = firstLayer(model, oracle, CacheFormat.F32);
             for (CacheFormat cache : CacheFormat.values()) {
+                if (cache == CacheFormat.INT8 && !CacheFormat.allowInt8(kernels)) {
+                    continue;
+                }
                 double allowed = cache == CacheFormat.Q8_0 || cache == CacheFormat.INT8 ? 0.03 : 0.003;
                 assertEquals(0, error(expected, firstLayer(model, kernels, cache)), allowed, cache.name());
             }
