@@ -204,8 +204,10 @@ final class AgentsIT {
     @Tag("deep")
     @Tag("clients")
     void qwenCode() throws Exception {
+        // On a busy machine, its terminal for commands loses the output of a short one.
         write(".qwen/settings.json", """
                 {"general": {"enableAutoUpdate": false}, "privacy": {"usageStatisticsEnabled": false},
+                 "tools": {"shell": {"enableInteractiveShell": false}},
                  "security": {"auth": {"selectedType": "anthropic"}}, "fastModel": "large", "proxy": "OTHER",
                  "telemetry": {"enabled": true, "otlpProtocol": "http", "otlpEndpoint": "OTHER"}}""");
         write("project/.qwen/settings.json", """
