@@ -96,6 +96,18 @@ final class CorrectedFamilyIT {
     }
 
     @Test
+    void underAnOlderCoordinatorTheUpgradedMachineSaysSo() throws Exception {
+        try (var testbed = Checkout.processes(directory)) {
+            Run old = testbed.on("old")
+                    .launch(EarlierVersion.FIFTH.command(
+                            "up", model.toString(), Checkout.SPLIT, LOCAL.get(0), LOCAL.get(1)));
+            testbed.on("laptop")
+                    .join(Computer.code(old.awaitLine("sh1-")))
+                    .awaitLog("the coordinator runs Shoal 0.5 or older");
+        }
+    }
+
+    @Test
     void anAnswerOverBothVersionsIsInexactAndTheLogSaysWhy() throws Exception {
         try (var testbed = Checkout.processes(directory)) {
             Computer desk = testbed.on("desk").up(model.toString(), Checkout.SPLIT);

@@ -35,6 +35,8 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.Extension;
 import shoal.codec.serving.Terms;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
@@ -392,6 +394,14 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
         if (known != null) {
             known.ways().end();
+        }
+        if (known == null
+                && !(stage.isFirst() && stage.isLast())
+                && CorrectedOrder.isMarked(host.orderOf(stage))
+                && !ways.coordinator().peer().has(Extension.KV)) {
+            // Such a coordinator cannot tell that its stages differ.
+            LOG.warn("the coordinator runs Shoal 0.5 or older, which computes this model otherwise than its publisher;"
+                    + " answers may mix both ways until all machines are upgraded");
         }
         PipelineStage runs = known != null ? known.stage() : pipelineStage(task, stage);
         KvBackupSender copies = known != null
