@@ -24,18 +24,18 @@ public final class Draft {
     record Manner(boolean sampled, boolean constrained) {}
 
     /** An acceptance rate that learns whether this token comes. */
-    record Bet(int token, Chance chance) {}
+    record Bet(int token, AcceptanceRate chance) {}
 
     /** @param chance that the token is right, if all before it are @param paid whether more than a lookup was asked for it */
     private record Place(double chance, boolean paid, List<Bet> bets) {}
 
     final Manner manner;
-    final Chance copying = new Chance(0.4, 8);
+    final AcceptanceRate copying = new AcceptanceRate(0.4, 8);
     /** Whether the sources have nothing more that is worth having. */
     boolean complete;
     /** Whether the grammar or the draft model was asked in vain for the next position. */
     boolean askedInVain;
-    /** How many tokens the draft model has read, and where its window began then; -1 until {@link ModelBudget} has met it. */
+    /** How many tokens the draft model has read, and where its window began then; -1 until {@link DraftModelBudget} has met it. */
     int readByModel = -1;
 
     int readFrom;
@@ -48,7 +48,7 @@ public final class Draft {
 
     private final Set<Integer> endTokens;
     private final List<Place> places = new ArrayList<>();
-    private final Map<Chance, Chance> ownRates = new HashMap<>();
+    private final Map<AcceptanceRate, AcceptanceRate> ownRates = new HashMap<>();
     private int[] text;
     private int sure;
     private int version;
@@ -141,8 +141,8 @@ public final class Draft {
     }
 
     /** This text's fork of an acceptance rate, so that a neighbour whose drafts all hit does not make it send wrong ones. */
-    Chance own(Chance common) {
-        return ownRates.computeIfAbsent(common, Chance::fork);
+    AcceptanceRate own(AcceptanceRate common) {
+        return ownRates.computeIfAbsent(common, AcceptanceRate::fork);
     }
 
     boolean isCopying() {

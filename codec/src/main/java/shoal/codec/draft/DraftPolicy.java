@@ -27,8 +27,8 @@ public final class DraftPolicy {
     private static final int PROBE_STEPS = 32;
 
     private final StepCosts costs = new StepCosts();
-    private final Acceptance acceptance = new Acceptance();
-    private final ModelBudget model = new ModelBudget();
+    private final DraftAcceptanceStats acceptance = new DraftAcceptanceStats();
+    private final DraftModelBudget model = new DraftModelBudget();
     private long steps;
     private int sincePlain;
 
@@ -120,7 +120,7 @@ public final class DraftPolicy {
             if (saved > 0
                     ? model.affords(draft, saved)
                     : draft.size() == 0 && !draft.isCopying() && model.tries(draft, micros(step, 0))) {
-                double work = ModelBudget.work(draft);
+                double work = DraftModelBudget.work(draft);
                 double expected = work * model.tokenMicros();
                 return new Question(
                         draft.version(),

@@ -3,7 +3,7 @@ package shoal.codec.draft;
 /**
  * A token that a source expects next.
  *
- * @param confidence the source's own estimate, 0 to 1. {@link Acceptance} learns what it is worth
+ * @param confidence the source's own estimate, 0 to 1. {@link DraftAcceptanceStats} learns what it is worth
  */
 public record Proposal(int token, Source source, double confidence) {
     public enum Source {

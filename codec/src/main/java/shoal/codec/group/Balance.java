@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 
 /**
  * A leader's load balancing. After each batch it moves the shares towards equal computing times. A helper sits out for a while when its share
- * becomes tiny, or when the group is slower than the leader alone. {@link Savings} bounds what trying it costs. Decoding and prefill each need an instance, since memory and latency
+ * becomes tiny, or when the group is slower than the leader alone. {@link TensorParallelSavings} bounds what trying it costs. Decoding and prefill each need an instance, since memory and latency
  * bound the first, and arithmetic and bandwidth the second.
  */
 public final class Balance {
@@ -72,7 +72,7 @@ public final class Balance {
     /** The leader's measured time over the extrapolated one. It carries over to batches of other sizes, such as drafts. */
     private final Deque<Double> corrections = new ArrayDeque<>();
 
-    private final Savings savings;
+    private final TensorParallelSavings savings;
     private long dividedNanos;
     private long untilProbesNanos;
     private boolean probing;
@@ -89,7 +89,7 @@ public final class Balance {
         this.tempo = tempo;
         this.forced = forced;
         probes = forced ? 0 : tempo.probes();
-        savings = new Savings(ALLOWANCE * tempo.window());
+        savings = new TensorParallelSavings(ALLOWANCE * tempo.window());
         shares = new double[deal.members()];
         resting = new boolean[deal.members()];
         restEnds = new long[deal.members()];

@@ -42,6 +42,6 @@ public final class Bursts {
     /** With the packets' headers, as an adapter's rate is told. */
     public long bitsPerSecond() {
         long nanos = leastNanos - (leastNanos < LONG_NANOS ? Math.min(roundTripNanos, leastNanos / 4) : 0);
-        return Math.max(1, Math.round(GroupCost.FRAMING * Byte.SIZE * 1e9 * bytes / nanos));
+        return Math.max(1, Math.round(TensorParallelCostModel.FRAMING * Byte.SIZE * 1e9 * bytes / nanos));
     }
 }

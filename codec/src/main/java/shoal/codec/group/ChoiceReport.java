@@ -109,14 +109,14 @@ public record ChoiceReport(
     }
 
     private Map<String, Object> together(GroupPlan plan, Map<LayerRange, GroupMessage.Standing> running) {
-        var cost = new GroupCost(question);
+        var cost = new TensorParallelCostModel(question);
         var groups = new ArrayList<Map<String, Object>>();
         double exchangeNanos = 0;
         for (int stage = 0; stage < plan.crews().size(); stage++) {
             Crew crew = plan.crews().get(stage);
             if (crew.isGroup()) {
                 StageWork work = question.stages().get(stage).work();
-                GroupCost.Time time = cost.balanced(stage, crew);
+                TensorParallelCostModel.Time time = cost.balanced(stage, crew);
                 exchangeNanos += time.exchangeNanos();
                 var group = new LinkedHashMap<String, Object>();
                 group.put("layers", List.of(work.layers().first(), work.layers().last()));

@@ -26,7 +26,7 @@ public final class GroupPlanner {
 
     /** The pipeline without groups. */
     public static GroupPlan alone(GroupQuestion question) {
-        return new GroupCost(question)
+        return new TensorParallelCostModel(question)
                 .plan(question.stages().stream()
                         .map(stage -> Crew.alone(stage.leader()))
                         .toList());
@@ -34,7 +34,7 @@ public final class GroupPlanner {
 
     /** Plans for a pipeline that has no groups yet. Its groups serve the kinds of step that they make faster than the pipeline without them. */
     public static GroupPlan plan(GroupQuestion question) {
-        List<List<NodeId>> candidates = CrewSearch.candidates(question);
+        List<List<NodeId>> candidates = TensorParallelSearch.candidates(question);
         GroupPlan all = forAnswers(question, Serves.ALL, candidates);
         if (question.forced() || all.hasGroups() && promptPart(question, all) < STAYS_BELOW) {
             return all;
@@ -44,24 +44,24 @@ public final class GroupPlanner {
             return answers;
         }
         GroupPlan prompts =
-                new CrewSearch(question, Serves.PROMPTS, FORMS_BELOW).among(oneStageEach(question, candidates));
+                new TensorParallelSearch(question, Serves.PROMPTS, FORMS_BELOW).among(oneStageEach(question, candidates));
         return prompts.hasGroups() && promptPart(question, prompts) < FORMS_BELOW ? prompts : answers;
     }
 
     /** The part of the plain pipeline's time that a prompt takes. */
     static double promptPart(GroupQuestion question, GroupPlan plan) {
-        var cost = new GroupCost(question);
+        var cost = new TensorParallelCostModel(question);
         return cost.promptNanos(plan.crews()) / cost.promptNanos(alone(question).crews());
     }
 
     private static GroupPlan forAnswers(GroupQuestion question, Serves serves, List<List<NodeId>> candidates) {
-        GroupPlan shared = new CrewSearch(question, serves, FORMS_BELOW).among(candidates);
+        GroupPlan shared = new TensorParallelSearch(question, serves, FORMS_BELOW).among(candidates);
         if (question.forced() || question.sequences() == 1) {
             return shared;
         }
         // Several sequences keep several stages busy at once, and a node that is in two groups holds up both.
         GroupPlan alone = alone(question);
-        GroupPlan apart = new CrewSearch(question, serves, FORMS_BELOW).among(oneStageEach(question, candidates));
+        GroupPlan apart = new TensorParallelSearch(question, serves, FORMS_BELOW).among(oneStageEach(question, candidates));
         int sequences = question.sequences();
         GroupPlan best = apart.cost(sequences) <= alone.cost(sequences) ? apart : alone;
         return shared.cost(sequences) < Math.min(best.cost(sequences), FORMS_BELOW * alone.cost(sequences))
@@ -79,7 +79,7 @@ public final class GroupPlanner {
         if (running.stream().noneMatch(Crew::isGroup) || !isAllowed(question, running)) {
             return fresh;
         }
-        GroupPlan kept = new GroupCost(question).plan(running);
+        GroupPlan kept = new TensorParallelCostModel(question).plan(running);
         boolean stays = question.forced() ? members(fresh).equals(members(kept)) : pays(question, kept);
         int sequences = question.sequences();
         boolean better = fresh.cost(sequences) < REDEALS_BELOW * kept.cost(sequences)
@@ -90,16 +90,16 @@ public final class GroupPlanner {
 
     /** The fastest groups for one sequence, even if they are slower than none. It has none only where no node can help. */
     public static GroupPlan offer(GroupQuestion question) {
-        return new CrewSearch(question, Serves.ALL, Double.POSITIVE_INFINITY).among(CrewSearch.candidates(question));
+        return new TensorParallelSearch(question, Serves.ALL, Double.POSITIVE_INFINITY).among(TensorParallelSearch.candidates(question));
     }
 
     /** The ways that any group of this pipeline could need. It is empty where no node can help. */
     public static Set<Distances.Way> ways(GroupQuestion question) {
         var ways = new HashSet<Distances.Way>();
-        List<List<NodeId>> candidates = CrewSearch.candidates(question);
+        List<List<NodeId>> candidates = TensorParallelSearch.candidates(question);
         for (int stage = 0; stage < candidates.size(); stage++) {
             List<NodeId> all =
-                    CrewSearch.with(List.of(question.stages().get(stage).leader()), candidates.get(stage));
+                    TensorParallelSearch.with(List.of(question.stages().get(stage).leader()), candidates.get(stage));
             for (int rank = 1; rank < all.size(); rank++) {
                 NodeId higher = all.get(rank);
                 all.subList(0, rank).forEach(lower -> ways.add(new Distances.Way(lower, higher)));
@@ -157,11 +157,11 @@ public final class GroupPlanner {
                 }
             }
         }
-        return new Dealer(question, Serves.ALL).overfull(crews).isEmpty();
+        return new TensorShardAssigner(question, Serves.ALL).overfull(crews).isEmpty();
     }
 
     private static boolean pays(GroupQuestion question, GroupPlan plan) {
-        var cost = new GroupCost(question);
+        var cost = new TensorParallelCostModel(question);
         boolean answers = plan.crews().stream()
                 .anyMatch(crew -> crew.isGroup() && crew.serves().answers());
         return promptPart(question, plan) <= (answers ? 1 : STAYS_BELOW)

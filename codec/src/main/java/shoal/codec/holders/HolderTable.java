@@ -30,7 +30,7 @@ public final class HolderTable {
     private static final double QUEUEING = 0.5;
 
     private final Map<NodeId, Holder> holders = new LinkedHashMap<>();
-    private final Measured ownDisk = new Measured();
+    private final MovingAverage ownDisk = new MovingAverage();
 
     /** For each expert, what computing it elsewhere has recently cost, in nanoseconds. */
     private final Map<Integer, Double> rents = new HashMap<>();
@@ -38,10 +38,10 @@ public final class HolderTable {
     private long rentals;
 
     private static final class Holder {
-        final Measured fromMemory = new Measured();
-        final Measured fromDisk = new Measured();
-        final Measured firstRow = new Measured();
-        final Measured furtherRow = new Measured();
+        final MovingAverage fromMemory = new MovingAverage();
+        final MovingAverage fromDisk = new MovingAverage();
+        final MovingAverage firstRow = new MovingAverage();
+        final MovingAverage furtherRow = new MovingAverage();
         final BitSet ever = new BitSet();
         BitSet memory = new BitSet();
         BitSet disk = new BitSet();
@@ -174,7 +174,7 @@ public final class HolderTable {
 
     public synchronized void moved(Source source, long bytes, long nanos, long nowNanos) {
         NodeId peer = source.peer();
-        Measured cost = peer == null
+        MovingAverage cost = peer == null
                 ? ownDisk
                 : source.tier() == Source.Tier.PEER_MEMORY ? holder(peer).fromMemory : holder(peer).fromDisk;
         cost.add((double) nanos / bytes, nanos, nowNanos);

@@ -24,9 +24,9 @@ final class AdmittedSequences {
 
     private final int maxActive;
     private final int maxKept;
-    final FairQueue queue = new FairQueue();
-    final PagePool pool = new PagePool();
-    final AwaitedPages connector = new AwaitedPages(this);
+    final FairWaitingQueue queue = new FairWaitingQueue();
+    final KvPagePool pool = new KvPagePool();
+    final PendingKvLoads connector = new PendingKvLoads(this);
     private final PrefixIndex index = new PrefixIndex();
 
     /** The running sequences, in order of admission. */
@@ -35,7 +35,7 @@ final class AdmittedSequences {
     /** Finished sequences that still have work in flight, or that another sequence is about to fork. */
     private final LinkedHashSet<Sequence> ending = new LinkedHashSet<>();
 
-    private final KeptSequences kept = new KeptSequences();
+    private final PrefixCache kept = new PrefixCache();
     private final List<Long> released = new ArrayList<>();
     private long reused;
 
@@ -87,12 +87,12 @@ final class AdmittedSequences {
             PrefixIndex.Match match = index.find(next, pool.hasStates());
             int common = pool.hasStates() ? index.commonPrefix(next) : 0;
             int cached = match == null ? 0 : match.positions();
-            Leader leader = Leader.of(next, cached, this);
+            InFlightPrefix leader = InFlightPrefix.of(next, cached, this);
             Sequence parent = match == null || leader != null ? null : match.parent();
-            int shared = (leader == null ? cached : leader.positions()) / PagePool.PAGE_POSITIONS;
+            int shared = (leader == null ? cached : leader.positions()) / KvPagePool.PAGE_POSITIONS;
             int growth = Math.min(GROWTH, next.request.maxTokens() - next.generated());
             int needed =
-                    Math.clamp(pool.capacity(), PagePool.pagesOf(next.size()), PagePool.pagesOf(next.size() + growth))
+                    Math.clamp(pool.capacity(), KvPagePool.pagesOf(next.size()), KvPagePool.pagesOf(next.size() + growth))
                             - shared;
             if (!makeRoom(needed, leastStates(), parent) && !fitsInPlaceOf(parent, shared, needed)) {
                 if (displaceFor(next)) {
@@ -102,7 +102,7 @@ final class AdmittedSequences {
                     return;
                 }
                 parent = null; // Nothing else runs, so the shared pages must go too.
-                if (!makeRoom(PagePool.pagesOf(next.size()), leastStates(), null)) {
+                if (!makeRoom(KvPagePool.pagesOf(next.size()), leastStates(), null)) {
                     return;
                 }
             }
@@ -156,11 +156,11 @@ final class AdmittedSequences {
         if (!(sequence.parent instanceof Sequence parent)) {
             return true;
         }
-        List<PagePool.Page> first = sequence.pages.subList(0, PagePool.pagesOf(sequence.computed));
-        if (!makeRoom(PagePool.shared(first), 0, parent) && kept.contains(parent) && parent.children == 1) {
+        List<KvPagePool.Page> first = sequence.pages.subList(0, KvPagePool.pagesOf(sequence.computed));
+        if (!makeRoom(KvPagePool.shared(first), 0, parent) && kept.contains(parent) && parent.children == 1) {
             retire(parent);
         }
-        if (pool.free() < PagePool.shared(first)) {
+        if (pool.free() < KvPagePool.shared(first)) {
             return false;
         }
         pool.unshare(first);
@@ -208,7 +208,7 @@ final class AdmittedSequences {
                 .flatMap(each -> each.pages.stream())
                 .distinct()
                 .count();
-        if (staying + PagePool.pagesOf(next.size()) - cachedFor(next) / PagePool.PAGE_POSITIONS > pool.capacity()) {
+        if (staying + KvPagePool.pagesOf(next.size()) - cachedFor(next) / KvPagePool.PAGE_POSITIONS > pool.capacity()) {
             return false;
         }
         victim.putBack = true;
@@ -230,7 +230,7 @@ final class AdmittedSequences {
 
     /** Keeps a session that the stages have restored, or releases it if it has no tokens or there is no room. */
     void restore(long session, List<Integer> tokens, String scope) {
-        if (tokens.isEmpty() || !makeRoom(PagePool.pagesOf(tokens.size()), leastStates(), null)) {
+        if (tokens.isEmpty() || !makeRoom(KvPagePool.pagesOf(tokens.size()), leastStates(), null)) {
             released.add(session);
             return;
         }
@@ -265,7 +265,7 @@ final class AdmittedSequences {
         return parent != null
                 && kept.contains(parent)
                 && parent.children == 0
-                && pool.freeWith(leastStates() - parent.states) + PagePool.unshared(parent.pages, shared) >= needed;
+                && pool.freeWith(leastStates() - parent.states) + KvPagePool.unshared(parent.pages, shared) >= needed;
     }
 
     /** Its pages count as free at once. The stages drop them when the child's first part, which forks it, is back. */
@@ -278,7 +278,7 @@ final class AdmittedSequences {
     }
 
     private void begin(Sequence child, Sequence parent, int positions) {
-        pool.share(parent.pages, positions / PagePool.PAGE_POSITIONS, child.pages);
+        pool.share(parent.pages, positions / KvPagePool.PAGE_POSITIONS, child.pages);
         child.parent = parent;
         parent.children++;
         child.computed = positions;
@@ -344,7 +344,7 @@ final class AdmittedSequences {
      * @return false if the sequence must wait for others, or was preempted itself
      */
     boolean grow(Sequence sequence) {
-        int more = PagePool.pagesOf(sequence.size()) - sequence.pages.size();
+        int more = KvPagePool.pagesOf(sequence.size()) - sequence.pages.size();
         if (more <= 0) {
             return true;
         }
@@ -441,7 +441,7 @@ final class AdmittedSequences {
             return;
         }
         // A cancelled prompt has reserved pages that it never filled.
-        pool.release(sequence.pages.subList(PagePool.pagesOf(sequence.computed), sequence.pages.size()));
+        pool.release(sequence.pages.subList(KvPagePool.pagesOf(sequence.computed), sequence.pages.size()));
         pool.charge(sequence, pool.hasStates() ? 1 + sequence.listedSnapshots : 0);
         sequence.scores.trim();
         kept.add(sequence);

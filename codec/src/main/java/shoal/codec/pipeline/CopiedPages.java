@@ -20,8 +20,8 @@ public record CopiedPages(Map<Long, Integer> positions, long nanosPerPosition) {
      * Returns how many of a session's positions to restore from the KV backup, in whole pages: all of them, or none if
      * recomputing is faster.
      */
-    int worthTaking(long session, CostModel cost) {
-        int held = positions.getOrDefault(session, 0) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
+    int worthTaking(long session, PipelineCostModel cost) {
+        int held = positions.getOrDefault(session, 0) / KvPagePool.PAGE_POSITIONS * KvPagePool.PAGE_POSITIONS;
         boolean slower = cost.isKnown() && !KvPlanner.copyingPays(nanosPerPosition, 1000 * cost.perTokenMicros());
         return slower ? 0 : held;
     }

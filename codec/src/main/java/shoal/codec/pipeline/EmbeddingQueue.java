@@ -84,7 +84,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     /** The oldest comes first. */
     private final SequencedMap<Long, EmbeddingRequest> requests = new LinkedHashMap<>();
 
-    private final EmbeddingTurns turns = new EmbeddingTurns();
+    private final EmbeddingRoundRobin turns = new EmbeddingRoundRobin();
     private final Map<Integer, Sent> underWay = new HashMap<>();
     private final List<Effect> effects = new ArrayList<>();
     private Input.@Nullable Ready stages;

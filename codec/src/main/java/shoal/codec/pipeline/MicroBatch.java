@@ -13,7 +13,7 @@ final class MicroBatch {
     final List<Sequence> sequences;
 
     /** Stages that it fills up; null for one that goes through all of them. */
-    final @Nullable Group refill;
+    final @Nullable RecoveringStages refill;
 
     final long sentNanos;
     long deadlineNanos;
@@ -66,7 +66,7 @@ final class MicroBatch {
             int number,
             List<Slice> slices,
             List<Sequence> sequences,
-            @Nullable Group refill,
+            @Nullable RecoveringStages refill,
             long sentNanos,
             long patienceNanos) {
         this.number = number;

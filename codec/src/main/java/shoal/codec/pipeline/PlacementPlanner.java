@@ -19,7 +19,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
 /**
- * Assigns a model's parts to nodes. {@link RouteSearch} finds the best consecutive ranges from each part's cost on each
+ * Assigns a model's parts to nodes. {@link PlacementSearch} finds the best consecutive ranges from each part's cost on each
  * node and the delays between nodes. Nodes that compute nothing hold spare layers.
  */
 public final class PlacementPlanner {
@@ -306,7 +306,7 @@ public final class PlacementPlanner {
                         + " has no node: every node is pinned to another. Start a node without --shard-id.");
             }
             var costs = new Costs(question, open, free);
-            RouteSearch.Route route = costs.search().best(question.sequences(), question.keep());
+            PlacementSearch.Route route = costs.search().best(question.sequences(), question.keep());
             if (route == null) {
                 throw tooLittleMemory(question, open, free);
             }
@@ -316,7 +316,7 @@ public final class PlacementPlanner {
             exact &= costs.search().isExact();
             notes = withNotes ? notes(question, costs, route, free) : List.of();
         }
-        new Copies(question.partBytes(), placed, question.privacy())
+        new SpareLayerAssigner(question.partBytes(), placed, question.privacy())
                 .give(free.stream()
                         .filter(node -> placed.stream().noneMatch(nodes -> nodes.contains(node.id())))
                         .toList());
@@ -354,14 +354,14 @@ public final class PlacementPlanner {
     }
 
     private static List<PlacementPlan.Note> notes(
-            Question question, Costs costs, RouteSearch.Route chosen, List<Candidate> free) {
+            Question question, Costs costs, PlacementSearch.Route chosen, List<Candidate> free) {
         var notes = new ArrayList<PlacementPlan.Note>();
         for (int node = 0; node < free.size(); node++) {
             int number = node;
             boolean computes = Arrays.stream(chosen.owners()).anyMatch(owner -> owner == number);
-            RouteSearch.Route with =
+            PlacementSearch.Route with =
                     computes ? chosen : costs.search().through(node).best(question.sequences(), question.keep());
-            RouteSearch.Route without =
+            PlacementSearch.Route without =
                     computes ? costs.search().without(node).best(question.sequences(), question.keep()) : chosen;
             notes.add(new PlacementPlan.Note(
                     free.get(node).id(),
@@ -431,8 +431,8 @@ public final class PlacementPlanner {
                     : free.get(number).id();
         }
 
-        RouteSearch search() {
-            return new RouteSearch(nanos, held, bytes, memory, links)
+        PlacementSearch search() {
+            return new PlacementSearch(nanos, held, bytes, memory, links)
                     .withCuts(cutNanos, context)
                     .withGpus(gpus)
                     .withPrivacy(trusted, privateParts, barred);

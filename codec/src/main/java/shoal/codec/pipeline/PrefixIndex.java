@@ -20,7 +20,7 @@ final class PrefixIndex {
 
     /** The stages hold the computed positions of this sequence. */
     void note(Sequence sequence) {
-        if (sequence.computed >= PagePool.PAGE_POSITIONS) {
+        if (sequence.computed >= KvPagePool.PAGE_POSITIONS) {
             holders.add(sequence);
         }
     }
@@ -38,7 +38,7 @@ final class PrefixIndex {
     @Nullable Match find(Sequence wanted, boolean atSnapshots) {
         Match best = null;
         for (Sequence holder : holders) {
-            int positions = reusable(holder, wanted) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
+            int positions = reusable(holder, wanted) / KvPagePool.PAGE_POSITIONS * KvPagePool.PAGE_POSITIONS;
             if (atSnapshots) {
                 positions = holder.snapshots.resumePoint(positions);
             }

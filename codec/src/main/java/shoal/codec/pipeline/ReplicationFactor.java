@@ -1,6 +1,6 @@
 package shoal.codec.pipeline;
 
-import static shoal.codec.pipeline.UpkeepTurn.NEVER;
+import static shoal.codec.pipeline.ReconcileContext.NEVER;
 
 import java.time.Duration;
 
@@ -37,7 +37,7 @@ final class ReplicationFactor {
         return Math.min(resumeNanos, Math.min(growNanos, shrinkNanos));
     }
 
-    void pause(UpkeepTurn turn) {
+    void pause(ReconcileContext turn) {
         resumeNanos = Math.min(resumeNanos, turn.after(PAUSE));
     }
 
@@ -46,7 +46,7 @@ final class ReplicationFactor {
     }
 
     /** It doubles at most, so that each new holder finds a source of its own. */
-    void observe(UpkeepTurn turn, int nodes, boolean areSparesLoading) {
+    void observe(ReconcileContext turn, int nodes, boolean areSparesLoading) {
         int wanted = Math.min(
                 nodes,
                 Math.max(turn.answers(), copies <= FOR_LONG_PROMPTS && turn.readsLongPrompt() ? FOR_LONG_PROMPTS : 0));

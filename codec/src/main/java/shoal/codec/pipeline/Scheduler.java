@@ -24,7 +24,7 @@ import shoal.codec.draft.Proposer;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.pipeline.QueueLimits;
-import shoal.codec.internal.pipeline.Workload;
+import shoal.codec.internal.pipeline.SchedulerLoad;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -45,7 +45,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             "Switch that machine on, or let another one join; shoal status says what is missing.";
 
     /** The most generations for which {@link Effect.Guess} is emitted at a time. */
-    public static final int MOST_GUESSED_SEQUENCES = Speculation.MOST_SEQUENCES;
+    public static final int MOST_GUESSED_SEQUENCES = SpeculativeDecoding.MOST_SEQUENCES;
 
     /** The session id of the canary, the token that tests a new pipeline. */
     private static final long CANARY = 0;
@@ -375,19 +375,19 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         RUNNING
     }
 
-    private final Framing framing;
+    private final BatchFrameBuilder frameBuilder;
     private final Settings settings;
     private final AdmittedSequences admitted;
-    private final CostModel cost = new CostModel();
-    private final Batching batching;
-    private final Speculation speculation;
-    private final Precedence precedence;
-    private final SchedulerWorkload workload;
+    private final PipelineCostModel cost = new PipelineCostModel();
+    private final MicroBatchBuilder batchBuilder;
+    private final SpeculativeDecoding speculation;
+    private final FairSharePreemption precedence;
+    private final SchedulerLoadView workload;
     private final StageLoad load = new StageLoad();
     private final Map<Long, Sequence> sequences = new HashMap<>();
     private final Map<Integer, MicroBatch> underWay = new LinkedHashMap<>();
 
-    private final OutgrownSequences outgrown;
+    private final OversizedSequences outgrown;
 
     /** Effects for the stages. They go first, because the stages are waiting. */
     private final List<Effect> effects = new ArrayList<>();
@@ -418,14 +418,14 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      * @param drafting a source of draft tokens
      */
     public Scheduler(long pipeline, Settings settings, Drafting drafting) {
-        this.framing = new Framing(pipeline);
+        this.frameBuilder = new BatchFrameBuilder(pipeline);
         this.settings = settings;
-        this.outgrown = new OutgrownSequences(settings.stall());
+        this.outgrown = new OversizedSequences(settings.stall());
         this.admitted = new AdmittedSequences(settings.maxActive(), settings.maxKept());
-        this.speculation = new Speculation(admitted, cost, drafting);
-        this.batching = new Batching(admitted, cost, speculation);
-        this.precedence = new Precedence(admitted);
-        this.workload = new SchedulerWorkload(admitted, sequences, cost, this::sequenceOf);
+        this.speculation = new SpeculativeDecoding(admitted, cost, drafting);
+        this.batchBuilder = new MicroBatchBuilder(admitted, cost, speculation);
+        this.precedence = new FairSharePreemption(admitted);
+        this.workload = new SchedulerLoadView(admitted, sequences, cost, this::sequenceOf);
     }
 
     /**
@@ -468,12 +468,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** @param bounds gives the position up to which a session's prompt may be read now */
     public void pausingPrompts(LongToIntFunction bounds) {
-        batching.pauseAt(bounds);
+        batchBuilder.pauseAt(bounds);
     }
 
     /** @param mayPay whether each pass has a large cost of its own, so that longer chunks are worth a trial */
     public void growingChunks(BooleanSupplier mayPay) {
-        batching.growIf(mayPay);
+        batchBuilder.growIf(mayPay);
     }
 
     /**
@@ -492,7 +492,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      * @hidden
      */
     @Internal
-    public Workload workload() {
+    public SchedulerLoad workload() {
         return workload;
     }
 
@@ -574,7 +574,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** How long the slowest stage takes for so many tokens of a prompt; zero until that is measured. */
     public Duration promptTime(int tokens) {
-        double micros = cost.isKnown() ? cost.micros(Batching.MOST_CHUNK) / Batching.MOST_CHUNK * tokens : 0;
+        double micros = cost.isKnown() ? cost.micros(MicroBatchBuilder.MOST_CHUNK) / MicroBatchBuilder.MOST_CHUNK * tokens : 0;
         return Duration.ofNanos((long) (1000 * Math.max(0, micros)));
     }
 
@@ -590,7 +590,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                     + " tokens now, and a longer answer waits for more memory";
         }
         int tokens = admitted.active().stream().mapToInt(Sequence::lost).sum();
-        return tokens <= Batching.MOST_CHUNK
+        return tokens <= MicroBatchBuilder.MOST_CHUNK
                 ? ""
                 : "the machines that took over read " + tokens + " tokens again"
                         + (cost.isKnown()
@@ -862,7 +862,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         epoch = ready.epoch();
         stages = ready.stages();
-        batching.setStages(stages, ready.traits());
+        batchBuilder.setStages(stages, ready.traits());
         admitted.connector.setStages(stages);
         load.reset(stages, fresh);
         cost.forgetLinks();
@@ -893,12 +893,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 nowNanos,
                 settings.stall().toNanos());
         underWay.put(canary.number, canary);
-        framing.canary(canary, settings.canaryToken(), ready.epoch(), stages, effects);
+        frameBuilder.canary(canary, settings.canaryToken(), ready.epoch(), stages, effects);
     }
 
     /** Plans how each sequence is restored on the fresh stages: from KV backups or disks, by replay, or from its first token. */
     private void takeOver(SortedSet<Integer> fresh, Map<Integer, CopiedPages> copies) {
-        List<Group> groups = Group.of(fresh);
+        List<RecoveringStages> groups = RecoveringStages.of(fresh);
         for (Sequence sequence : List.copyOf(admitted.active()).reversed()) {
             if (sequence.computed == 0) {
                 continue;
@@ -908,7 +908,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.copied(
                         stage, sent == null ? 0 : sent.worthTaking(sequence.id(), cost), admitted.pool.hasState(stage));
             }
-            sequence.refill(Group.join(sequence.refill, groups));
+            sequence.refill(RecoveringStages.join(sequence.refill, groups));
             if (!sequence.isRefilled()) {
                 admitted.connector.consider(sequence);
             }
@@ -956,7 +956,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (batch.isCanary()) {
             state = State.RUNNING;
             news.add(new Effect.Proven(result.epoch()));
-            framing.release(List.of(CANARY), nextNumber, effects);
+            frameBuilder.release(List.of(CANARY), nextNumber, effects);
             return;
         }
         learn(batch, result, nowNanos);
@@ -1024,7 +1024,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         long between = Math.max(0, (nowNanos - batch.sentNanos) / 1000 - sum);
         cost.learn(batch.tokens, result.busyMicros(), between, (batch.hasPart || batch.runsAhead()) && !batch.alone);
         speculation.learn(batch, result.busyMicros(), sum, between);
-        batching.learn(batch, result.busyMicros(), sum + (batch.alone ? between : cost.betweenMicros()));
+        batchBuilder.learn(batch, result.busyMicros(), sum + (batch.alone ? between : cost.betweenMicros()));
         if (batch.alone && batch.tokens == 1) {
             hops.add(between, stages + 1);
         }
@@ -1124,7 +1124,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.id(), sampled.token(), sampled.logProbability(), sampled.top(), sampled.state()));
         // A context that memory limits can grow again with other stages. One that is shorter than the pages cannot.
         boolean isAtEnd =
-                sequence.size() >= traits.contextLength() && traits.contextLength() <= room() - PagePool.PAGE_POSITIONS;
+                sequence.size() >= traits.contextLength() && traits.contextLength() <= room() - KvPagePool.PAGE_POSITIONS;
         if (sequence.generated() == sequence.request.maxTokens() || isAtEnd) {
             finish(sequence, Frame.StopReason.LENGTH);
         }
@@ -1201,10 +1201,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         admitted.admit();
         precedence.review(nowNanos);
         tellReleased(); // Preempted sequences must be released before they are sent again.
-        int limit = batching.limit();
+        int limit = batchBuilder.limit();
         int waiting = admitted.queue.size();
-        speculation.extend(batching.share(limit), pages.getAsBoolean(), effects);
-        while (stepsUnderWay() < limit && batching.next(limit) || batching.nextGuesses()) {
+        speculation.extend(batchBuilder.share(limit), pages.getAsBoolean(), effects);
+        while (stepsUnderWay() < limit && batchBuilder.next(limit) || batchBuilder.nextGuesses()) {
             tellReleased(); // This micro-batch may need the released pages.
             dispatch(now, nowNanos);
         }
@@ -1231,15 +1231,15 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private void refillAhead(long nowNanos) {
         Epoch now = epoch;
         while (now != null
-                && underWay.size() < (batching.refillYields() ? MAX_AHEAD / 4 : MAX_AHEAD)
-                && batching.nextRefill()) {
+                && underWay.size() < (batchBuilder.refillYields() ? MAX_AHEAD / 4 : MAX_AHEAD)
+                && batchBuilder.nextRefill()) {
             dispatch(now, nowNanos);
         }
     }
 
     /** The positions that one sequence can have if it is alone. */
     public long room() {
-        return (long) admitted.pool.capacity() * PagePool.PAGE_POSITIONS;
+        return (long) admitted.pool.capacity() * KvPagePool.PAGE_POSITIONS;
     }
 
     /** One that was accepted for stages with more room runs as far as these hold it, since most answers end before their limit. */
@@ -1279,8 +1279,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void dispatch(Epoch now, long nowNanos) {
-        List<Slice> slices = batching.slices();
-        MicroBatch batch = batching.batch(nextNumber++, nowNanos, patienceNanos(slices));
+        List<Slice> slices = batchBuilder.slices();
+        MicroBatch batch = batchBuilder.batch(nextNumber++, nowNanos, patienceNanos(slices));
         batch.alone = underWay.isEmpty();
         speculation.sent(batch);
         for (MicroBatch ahead : underWay.values()) {
@@ -1299,11 +1299,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.dispatched = slices.get(i).end();
                 if (slices.get(i).sample() && !sequence.told) {
                     sequence.told = true;
-                    framing.tell(sequence, now, effects);
+                    frameBuilder.tell(sequence, now, effects);
                 }
             }
         }
-        framing.work(batch, now, stages, effects);
+        frameBuilder.work(batch, now, stages, effects);
     }
 
     private long patienceNanos(List<Slice> slices) {
@@ -1327,6 +1327,6 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void tellReleased() {
-        framing.release(admitted.takeReleased(), nextNumber, effects);
+        frameBuilder.release(admitted.takeReleased(), nextNumber, effects);
     }
 }

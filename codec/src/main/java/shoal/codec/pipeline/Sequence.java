@@ -31,12 +31,12 @@ final class Sequence {
     /** It shares a prefix only with sequences of the same scope. */
     String scope = "";
 
-    final List<PagePool.Page> pages = new ArrayList<>();
-    final PromptScores scores;
-    final PartSizing sizing = new PartSizing();
-    final StepTime step = new StepTime();
+    final List<KvPagePool.Page> pages = new ArrayList<>();
+    final PromptLogprobs scores;
+    final PrefillChunkSizer sizing = new PrefillChunkSizer();
+    final DecodeStepTime step = new DecodeStepTime();
     final SnapshotPlan snapshots = new SnapshotPlan();
-    final Guesses ahead;
+    final DraftTokens ahead;
 
     /** The live state and the snapshots that the pool counts for it. */
     int states;
@@ -62,7 +62,7 @@ final class Sequence {
     int inFlight;
 
     /** The new stages that must be refilled to the computed length, group by group. */
-    List<Group> refill = List.of();
+    List<RecoveringStages> refill = List.of();
 
     int refilled;
     int refillDispatched;
@@ -80,7 +80,7 @@ final class Sequence {
     int children;
 
     /** Null unless it waits for pages that another sequence is computing. */
-    @Nullable Leader leader;
+    @Nullable InFlightPrefix leader;
 
     /** Null unless it waits for pages from the nodes' disks. */
     KvConnector.@Nullable Wait awaited;
@@ -119,7 +119,7 @@ final class Sequence {
 
     Scheduler.@Nullable Chunk lastChunk;
 
-    /** Whether its prompt has {@link Precedence}. */
+    /** Whether its prompt has {@link FairSharePreemption}. */
     boolean precedes;
 
     /** Whether it pauses for such a prompt. */
@@ -148,8 +148,8 @@ final class Sequence {
         this.tokens = request.tokens().stream().mapToInt(Integer::intValue).toArray();
         this.size = tokens.length;
         this.samplingState = request.state();
-        this.scores = new PromptScores(request);
-        this.ahead = new Guesses(new Draft(tokens, request.endTokens(), request.sampling()));
+        this.scores = new PromptLogprobs(request);
+        this.ahead = new DraftTokens(new Draft(tokens, request.endTokens(), request.sampling()));
     }
 
     long id() {
@@ -313,7 +313,7 @@ final class Sequence {
     }
 
     /** Sets the stages that lack the computed positions, apart from their KV backups. */
-    void refill(List<Group> groups) {
+    void refill(List<RecoveringStages> groups) {
         refill = groups;
         refilled = fromCopies();
         refillDispatched = refilled;
@@ -330,7 +330,7 @@ final class Sequence {
         if (states > 0) {
             return copiedSnapshot(refill.getFirst());
         }
-        int least = (computed - 1) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
+        int least = (computed - 1) / KvPagePool.PAGE_POSITIONS * KvPagePool.PAGE_POSITIONS;
         for (int stage = refill.getFirst().first(); stage <= refill.getFirst().last(); stage++) {
             least = Math.min(least, copied.getOrDefault(stage, 0));
         }
@@ -338,7 +338,7 @@ final class Sequence {
     }
 
     /** A copied state serves one length only, so all stages of the group that have a state must have copied the same. */
-    private int copiedSnapshot(Group group) {
+    private int copiedSnapshot(RecoveringStages group) {
         int length = IntStream.rangeClosed(group.first(), group.last())
                 .map(stage -> copied.getOrDefault(stage, 0))
                 .reduce(computed, Math::min);

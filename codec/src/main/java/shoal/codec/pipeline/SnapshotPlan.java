@@ -29,7 +29,7 @@ public final class SnapshotPlan {
     /** Only snapshots at multiples of this go to spares, so that neighbouring stages copy the same ones. */
     public static final int CHECKPOINT = 256;
 
-    private static final int PAGE = PagePool.PAGE_POSITIONS;
+    private static final int PAGE = KvPagePool.PAGE_POSITIONS;
 
     /** Chat templates end a prompt with a few tokens that the next turn does not repeat, such as an opened thought. */
     private static final int TEMPLATE_TAIL = 8;

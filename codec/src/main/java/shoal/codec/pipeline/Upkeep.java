@@ -1,6 +1,6 @@
 package shoal.codec.pipeline;
 
-import static shoal.codec.pipeline.UpkeepTurn.NEVER;
+import static shoal.codec.pipeline.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import java.util.List;
@@ -15,13 +15,13 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
-import shoal.codec.pipeline.RouteJob.Phase;
+import shoal.codec.pipeline.PipelineSetupJob.Phase;
 import shoal.codec.wire.ErrorCode;
 
 /**
  * Keeps a pipeline up while nodes join, leave, die and pause: placement, failover and draining. A {@link Way} is a route through the nodes.
  *
- * <p>At most one {@link RouteJob} runs at a time, and it ends when a canary token has passed a new way:
+ * <p>At most one {@link PipelineSetupJob} runs at a time, and it ends when a canary token has passed a new way:
  *
  * <pre>
  *   no way serves, a shard has no node:   GATHERING → PLANNING → CLEARING → LOADING → TRYING
@@ -33,8 +33,8 @@ import shoal.codec.wire.ErrorCode;
  * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares,
  * releases draining nodes, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
  *
- * <p>This class hands each event to the part that it concerns. {@link RoutePlanning}, {@link RouteLoading} and {@link Canaries} have the
- * phases, and {@link JobOutcomes} the end; each calls only those after it.
+ * <p>This class hands each event to the part that it concerns. {@link PipelinePlanPhase}, {@link PipelineLoadPhase} and {@link PipelineCanaryPhase} have the
+ * phases, and {@link PipelineSetupOutcomes} the end; each calls only those after it.
  */
 public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public static final Duration RETRY = Duration.ofSeconds(1);
@@ -47,17 +47,17 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public record Settings(
             int nodes, boolean spares, @Nullable Integer placedFor) {}
 
-    private final Roster roster = new Roster();
-    private final Setbacks setbacks = new Setbacks();
-    private final UpkeepTurn turn;
-    private final Routes routes;
-    private final LoadedLayers layers;
-    private final ContextRoom room;
-    private final Rebalancing rebalancing;
-    private final JobOutcomes outcomes;
-    private final Canaries canaries;
-    private final RouteLoading loading;
-    private final RoutePlanning planning;
+    private final NodeRegistry registry = new NodeRegistry();
+    private final PlacementFailures failures = new PlacementFailures();
+    private final ReconcileContext turn;
+    private final PipelineRouteState routes;
+    private final LayerLoadController layers;
+    private final ContextCapacity room;
+    private final RebalanceTrigger rebalancing;
+    private final PipelineSetupOutcomes outcomes;
+    private final PipelineCanaryPhase canaryPhase;
+    private final PipelineLoadPhase loading;
+    private final PipelinePlanPhase planning;
     private boolean working;
 
     /** @param answers a gauge of the answers that run or wait */
@@ -67,16 +67,16 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** @param readsLongPrompt whether a move now would interrupt much work */
     public Upkeep(Settings settings, IntSupplier answers, BooleanSupplier readsLongPrompt) {
-        turn = new UpkeepTurn(answers, readsLongPrompt);
-        routes = new Routes(turn, settings.nodes());
-        layers = new LoadedLayers(turn, roster, routes, settings.spares());
-        room = new ContextRoom(turn, roster, routes, layers);
-        rebalancing = new Rebalancing(turn, roster, routes, settings.placedFor());
-        outcomes = new JobOutcomes(turn, roster, routes, layers, setbacks, room, rebalancing);
-        canaries = new Canaries(turn, roster, routes, setbacks, outcomes);
-        loading = new RouteLoading(turn, roster, routes, layers, room, canaries, outcomes);
-        planning = new RoutePlanning(
-                turn, roster, routes, layers, setbacks, room, rebalancing, loading, canaries, outcomes);
+        turn = new ReconcileContext(answers, readsLongPrompt);
+        routes = new PipelineRouteState(turn, settings.nodes());
+        layers = new LayerLoadController(turn, registry, routes, settings.spares());
+        room = new ContextCapacity(turn, registry, routes, layers);
+        rebalancing = new RebalanceTrigger(turn, registry, routes, settings.placedFor());
+        outcomes = new PipelineSetupOutcomes(turn, registry, routes, layers, failures, room, rebalancing);
+        canaryPhase = new PipelineCanaryPhase(turn, registry, routes, failures, outcomes);
+        loading = new PipelineLoadPhase(turn, registry, routes, layers, room, canaryPhase, outcomes);
+        planning = new PipelinePlanPhase(
+                turn, registry, routes, layers, failures, room, rebalancing, loading, canaryPhase, outcomes);
     }
 
     /** The log line for a failure that is tried again after {@link #RETRY}. */
@@ -100,9 +100,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (!awaited().isEmpty()) {
             return awaited() + ".";
         }
-        boolean hasFoundRoom = setbacks.lacksMemory() && routes.job != null && routes.job.phase == Phase.TRYING;
+        boolean hasFoundRoom = failures.lacksMemory() && routes.job != null && routes.job.phase == Phase.TRYING;
         return Objects.requireNonNullElse(
-                hasFoundRoom ? null : setbacks.why(), "it waits for " + routes.waitingFor + ".");
+                hasFoundRoom ? null : failures.why(), "it waits for " + routes.waitingFor + ".");
     }
 
     /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
@@ -119,7 +119,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** Whether the last attempt failed at a load, and the present one has come no further. */
     private boolean repeatsFailure() {
-        return setbacks.wasLoad() && advancedNanos() <= turn.nowNanos() - 2 * RouteLoading.LOOK_AT_LOADS.toNanos();
+        return failures.wasLoad() && advancedNanos() <= turn.nowNanos() - 2 * PipelineLoadPhase.LOOK_AT_LOADS.toNanos();
     }
 
     /** Returns whether another node must join first, because the nodes are too few or have too little memory. */
@@ -127,28 +127,28 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         return working
                 && ready() == null
                 && (routes.draining
-                        || roster.working().size() < routes.needed
-                        || setbacks.lacksMemory() && (isStuck() || repeatsFailure()));
+                        || registry.working().size() < routes.needed
+                        || failures.lacksMemory() && (isStuck() || repeatsFailure()));
     }
 
     /** Whether the last attempt found too little memory, and the present one has found no more. */
     public boolean lacksMemory() {
-        return isStuck() && setbacks.lacksMemory();
+        return isStuck() && failures.lacksMemory();
     }
 
     /** Whether it plans anew only because another model has taken a node's memory first. */
     public boolean wasOutrun() {
-        return setbacks.wasOutrun() && (routes.job == null || routes.job.phase != Phase.GATHERING);
+        return failures.wasOutrun() && (routes.job == null || routes.job.phase != Phase.GATHERING);
     }
 
     /** Whether no route is in sight, as opposed to one whose layers are loading. */
     public boolean isStuck() {
         return working
                 && ready() == null
-                && !roster.isGrowing(turn.nowNanos())
+                && !registry.isGrowing(turn.nowNanos())
                 && (routes.job == null
                         || routes.job.phase == Phase.GATHERING
-                        || routes.job.phase == Phase.PLANNING && setbacks.why() != null);
+                        || routes.job.phase == Phase.PLANNING && failures.why() != null);
     }
 
     public boolean isPlanning() {
@@ -157,7 +157,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** Returns the newest epoch that this or another coordinator has issued. */
     public Epoch epoch() {
-        return canaries.newestEpoch();
+        return canaryPhase.newestEpoch();
     }
 
     /** Returns the number of concurrent sequences that the placement is optimised for. */
@@ -167,7 +167,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** The context that the planner found room for; 0 before the model is known. A node's own setting may allow less. */
     public int plannedContext() {
-        return layers.isModelKnown() ? layers.holdings().context() : 0;
+        return layers.isModelKnown() ? layers.inventory().context() : 0;
     }
 
     /** Whether only the memory of the stages limits their context, so that another placement can lengthen it. */
@@ -187,7 +187,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
      */
     @Internal
     public boolean keeps(NodeId node, LayerRange range) {
-        return layers.keeps(new Holdings.Holding(node, range));
+        return layers.keeps(new LayerInventory.Holding(node, range));
     }
 
     /**
@@ -209,8 +209,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
      */
     @Internal
     public void expect(int nodes, Function<NodeId, String> kinds) {
-        roster.expected = nodes;
-        roster.kinds = kinds;
+        registry.expected = nodes;
+        registry.kinds = kinds;
     }
 
     @Override
@@ -243,17 +243,17 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                 rebalancing.unsettle();
                 came(node);
             }
-            case UpkeepInput.Described(Member node) -> tendIf(roster.has(node.id()) && layers.hasLostSpares(node));
-            case UpkeepInput.Silent(NodeId node) -> roster.remove(node);
+            case UpkeepInput.Described(Member node) -> tendIf(registry.has(node.id()) && layers.hasLostSpares(node));
+            case UpkeepInput.Silent(NodeId node) -> registry.remove(node);
             case UpkeepInput.Went(NodeId node, String why) -> went(node, why);
             case UpkeepInput.WantsToLeave(NodeId node) -> {
-                roster.leaves(node, true);
+                registry.leaves(node, true);
                 tend();
             }
             case UpkeepInput.Slow(NodeId node) -> tendIf(planning.slow(node));
             case UpkeepInput.Doubted(NodeId node, String why) -> planning.doubted(node, why);
             case UpkeepInput.Faulty(Epoch epoch) -> faulty(epoch);
-            case UpkeepInput.HeardOf(Epoch other) -> canaries.heardOf(other);
+            case UpkeepInput.HeardOf(Epoch other) -> canaryPhase.heardOf(other);
             case UpkeepInput.Planned plan -> tendIf(planning.planned(plan));
             case UpkeepInput.NotPlanned refusal -> tendIf(planning.notPlanned(refusal));
             case UpkeepInput.Fetching(NodeId node, var progress) -> {
@@ -261,19 +261,19 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                     routes.advanced();
                 }
             }
-            case UpkeepInput.Computing(Epoch epoch) -> canaries.computing(epoch);
+            case UpkeepInput.Computing(Epoch epoch) -> canaryPhase.computing(epoch);
             case UpkeepInput.Usable(long ticket) -> loading.usable(ticket);
             case UpkeepInput.Loaded(long ticket) -> {
                 rebalancing.unsettle();
                 tendIf(loading.transferred(ticket, null));
             }
             case UpkeepInput.NotLoaded refusal -> tendIf(loading.transferred(refusal.ticket(), refusal));
-            case UpkeepInput.Passed(Epoch epoch) -> tendIf(canaries.passed(epoch));
+            case UpkeepInput.Passed(Epoch epoch) -> tendIf(canaryPhase.passed(epoch));
             case UpkeepInput.Offered offer -> {
                 room.offered(offer);
                 tend();
             }
-            case UpkeepInput.NotPassed(Epoch epoch, String why) -> tendIf(canaries.notPassed(epoch, why));
+            case UpkeepInput.NotPassed(Epoch epoch, String why) -> tendIf(canaryPhase.notPassed(epoch, why));
             case UpkeepInput.Tick() -> tick();
         }
         tendIf(needsOtherSpares);
@@ -289,29 +289,29 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         turn.tellWaiting("");
         working = false;
         routes.clear();
-        setbacks.forgetLast();
+        failures.forgetLast();
         if (layers.isModelKnown()) {
-            layers.holdings().clear();
+            layers.inventory().clear();
         }
         turn.add(new UpkeepEffect.Watch(Set.of()));
     }
 
     private void came(Member node) {
-        if (working && !roster.has(node.id())) {
-            roster.arrived(turn.nowNanos());
+        if (working && !registry.has(node.id())) {
+            registry.arrived(turn.nowNanos());
         }
-        roster.put(node);
-        roster.leaves(node.id(), false);
+        registry.put(node);
+        registry.leaves(node.id(), false);
         if (node.memoryBytes() == 0) {
             layers.tidySoon();
         }
         turn.tellWaiting("");
         if (layers.isModelKnown()) {
-            layers.holdings().forgiveFailures();
+            layers.inventory().forgiveFailures();
         }
         rebalancing.forgetRefused();
         rebalancing.searchSoon();
-        routes.draining &= !roster.leaving().isEmpty();
+        routes.draining &= !registry.leaving().isEmpty();
         routes.nodesChanged();
         loading.returnTo(node.id());
         tend();
@@ -319,12 +319,12 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     private void went(NodeId node, String why) {
         layers.pauseSpares();
-        roster.remove(node);
+        registry.remove(node);
         if (layers.isModelKnown()) {
-            layers.holdings().without(node);
+            layers.inventory().without(node);
         }
         routes.nodesChanged();
-        if (accepting() != null && roster.working().isEmpty()) {
+        if (accepting() != null && registry.working().isEmpty()) {
             turn.tellWaiting("the swarm waits for a node to join: its last one, " + node.toShortHex()
                     + ", is lost. Start a node.");
         }
@@ -341,7 +341,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             if (routes.job.withAnswers) {
                 turn.add(new UpkeepEffect.Suspend(routes.job.tried, lost));
             }
-            tendIf(canaries.notPassed(routes.job.tried.epoch(), lost));
+            tendIf(canaryPhase.notPassed(routes.job.tried.epoch(), lost));
         }
         // A lost node will never answer its open transfers.
         for (long ticket : layers.openAt(node)) {
@@ -362,7 +362,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             room.shareChanged();
         }
         if (layers.isModelKnown()) {
-            layers.holdings().forgiveFailures();
+            layers.inventory().forgiveFailures();
         }
         if (lacksMemory()) {
             routes.nodesChanged();
@@ -377,7 +377,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             outcomes.interrupt(routes.serving, why);
             tend();
         } else {
-            tendIf(canaries.notPassed(epoch, why));
+            tendIf(canaryPhase.notPassed(epoch, why));
         }
     }
 
@@ -387,15 +387,15 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (routes.job != null && turn.nowNanos() >= routes.job.deadlineNanos) {
             routes.job.deadlineNanos = NEVER;
             if (routes.job.phase == Phase.LOADING) {
-                routes.job.deadlineNanos = turn.after(RouteLoading.LOOK_AT_LOADS);
+                routes.job.deadlineNanos = turn.after(PipelineLoadPhase.LOOK_AT_LOADS);
                 layers.stageLoads().forgetStrayReports(turn.nowNanos());
                 // After a failure, a node that has not told of any byte is likely to fail again.
-                if (!setbacks.wasUnableNode()
+                if (!failures.wasUnableNode()
                         && layers.stageLoads().mayBeOpening(routes.job.awaited, turn.nowNanos())) {
                     routes.advanced();
                 }
             } else if (routes.job.tried != null) {
-                tendIf(canaries.notPassed(
+                tendIf(canaryPhase.notPassed(
                         routes.job.tried.epoch(), "the canary token did not pass in time through " + routes.job.tried));
             }
         }
@@ -414,9 +414,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
         layers.relieve();
         planning.tend();
-        if (layers.holdings().standing().isWhole()
+        if (layers.inventory().standing().isWhole()
                 && (routes.job == null
-                        || routes.job.cut.equals(layers.holdings().cut()))) {
+                        || routes.job.cut.equals(layers.inventory().cut()))) {
             layers.makeSpares();
         }
         if (routes.job == null && routes.serving instanceof Way way) {
@@ -424,7 +424,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             layers.unloadSurplus();
             if (room.takeReasonToRejoin(way) instanceof String why) {
                 loading.move(way.cut(), way.nodes(), why);
-            } else if (turn.answers() > 0 || !roster.isGrowing(turn.nowNanos())) {
+            } else if (turn.answers() > 0 || !registry.isGrowing(turn.nowNanos())) {
                 rebalancing.searchIfDue(way);
             }
         }

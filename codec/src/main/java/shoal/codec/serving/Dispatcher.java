@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.pipeline.Workload;
+import shoal.codec.internal.pipeline.SchedulerLoad;
 import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.internal.serving.KvTransfers;
 import shoal.codec.internal.serving.RequestPlanner;
@@ -56,7 +56,7 @@ final class Dispatcher {
 
     private record SentAhead(ModelReplica target, long untilNanos) {}
 
-    private record Move(RequestState row, Workload.Job job, ModelReplica source, ModelReplica target, double gain) {}
+    private record Move(RequestState row, SchedulerLoad.Job job, ModelReplica source, ModelReplica target, double gain) {}
 
     Dispatcher(EngineContext context, ReplicaSet replicas) {
         this.context = context;
@@ -108,7 +108,7 @@ final class Dispatcher {
         return replica.rows().isEmpty()
                 && replica.stands()
                 && !primary.rows().isEmpty()
-                && !hasRoom(replica, primary.rows().getLast(), MARGIN + Workload.USUAL_ANSWER);
+                && !hasRoom(replica, primary.rows().getLast(), MARGIN + SchedulerLoad.USUAL_ANSWER);
     }
 
     private boolean suits(ModelReplica replica, RequestState row) {
@@ -116,7 +116,7 @@ final class Dispatcher {
         return row.mayLeavePrimary()
                 && replicas.takesRequests(replica)
                 && replica.rows().size() < limits.maxActive() + limits.maxQueued()
-                && hasRoom(replica, row, MARGIN + Workload.USUAL_ANSWER)
+                && hasRoom(replica, row, MARGIN + SchedulerLoad.USUAL_ANSWER)
                 && (row.journalId == null || replica.memory().equals(primary.memory()));
     }
 
@@ -130,15 +130,15 @@ final class Dispatcher {
         return able.size() == 1
                 ? able.getFirst()
                 : able.get(RequestPlanner.choose(
-                        Workload.Job.of(sequence, 0),
+                        SchedulerLoad.Job.of(sequence, 0),
                         able.stream()
                                 .map(each -> new RequestPlanner.Offer(load(each), reuse(each, row, sequence)))
                                 .toList()));
     }
 
     private RequestPlanner.Load load(ModelReplica replica) {
-        Workload work = replica.scheduler.workload();
-        List<Workload.Job> running = work.running();
+        SchedulerLoad work = replica.scheduler.workload();
+        List<SchedulerLoad.Job> running = work.running();
         return new RequestPlanner.Load(
                 replicas.speed(replica),
                 running,
@@ -146,15 +146,15 @@ final class Dispatcher {
                 running.size() < context.settings().scheduling().maxActive() ? work.freePositions() : 0);
     }
 
-    private Workload.Reuse reuse(ModelReplica replica, RequestState row, Scheduler.Request sequence) {
-        Workload.Reuse inMemory = replica.scheduler.workload().reuse(sequence);
+    private SchedulerLoad.Reuse reuse(ModelReplica replica, RequestState row, Scheduler.Request sequence) {
+        SchedulerLoad.Reuse inMemory = replica.scheduler.workload().reuse(sequence);
         int least = inMemory.coming() + KvPlanner.LEAST_GAIN;
         int stored = transfers != null
                         && row.length() > least
                         && replica.cache.onDisk(row, sequence) instanceof EngineEffect.Prefix prefix
                 ? transfers.stored(prefix)
                 : 0;
-        return stored < least ? inMemory : new Workload.Reuse(stored, stored);
+        return stored < least ? inMemory : new SchedulerLoad.Reuse(stored, stored);
     }
 
     /** Does what is due. Call it after each of the engine's inputs, when no scheduler is at work. Returns whether any pipeline may have changed. */
@@ -209,7 +209,7 @@ final class Dispatcher {
             done.run();
         };
         if (transfers != null
-                && source.scheduler.workload().job(row.session) instanceof Workload.Job job
+                && source.scheduler.workload().job(row.session) instanceof SchedulerLoad.Job job
                 && mayTravel(job)
                 && source.cache.onDisk(row, row.sequence(row.session, context.settings()))
                         instanceof EngineEffect.Prefix prefix) {
@@ -226,7 +226,7 @@ final class Dispatcher {
     }
 
     /** Pages travel between pipelines as files, which shorter sequences do not get. */
-    private boolean mayTravel(Workload.Job job) {
+    private boolean mayTravel(SchedulerLoad.Job job) {
         return job.computed()
                 > Math.max(KvPlanner.LEAST_GAIN, context.settings().prefixMinTokens());
     }
@@ -255,7 +255,7 @@ final class Dispatcher {
         for (Move move : moves) {
             Scheduler.Request sequence = move.row.sequence(move.row.session, context.settings());
             // A request that is not admitted yet has a beginning in the cache all the same.
-            Workload.Job job = move.job.from(Math.max(
+            SchedulerLoad.Job job = move.job.from(Math.max(
                     move.job.computed(), reuse(move.source, move.row, sequence).cached()));
             int held = reuse(move.target, move.row, sequence).cached();
             RequestPlanner.Load there = loadOf.apply(move.target);
@@ -289,7 +289,7 @@ final class Dispatcher {
         if (row.moves > MOST_MOVES
                 || context.nowNanos() < row.staysUntilNanos
                 || source.sharing.reads(row.session)
-                || !(source.scheduler.workload().job(row.session) instanceof Workload.Job job)
+                || !(source.scheduler.workload().job(row.session) instanceof SchedulerLoad.Job job)
                 || job.isTied()) {
             return Optional.empty();
         }

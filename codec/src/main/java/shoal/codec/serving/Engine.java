@@ -22,7 +22,7 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.pipeline.QueueLimits;
-import shoal.codec.internal.pipeline.TokenCounts;
+import shoal.codec.internal.pipeline.SchedulerCounters;
 import shoal.codec.internal.prefix.KvPlanner;
 import shoal.codec.internal.serving.EffectMover;
 import shoal.codec.internal.serving.KvMover;
@@ -195,7 +195,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
      * @hidden
      */
     @Internal
-    public TokenCounts counts() {
+    public SchedulerCounters counts() {
         return replicas.counts();
     }
 

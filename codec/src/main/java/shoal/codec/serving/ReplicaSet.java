@@ -21,7 +21,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.pipeline.PipelineSpeed;
-import shoal.codec.internal.pipeline.TokenCounts;
+import shoal.codec.internal.pipeline.SchedulerCounters;
 import shoal.codec.internal.serving.KvTransfers;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Way;
@@ -57,7 +57,7 @@ final class ReplicaSet {
     private final Map<NodeId, Long> barred = new HashMap<>();
 
     private final Set<NodeId> formerNodes = new HashSet<>();
-    private TokenCounts formerCounts = TokenCounts.NONE;
+    private SchedulerCounters formerCounts = SchedulerCounters.NONE;
     private Predicate<NodeId> usable = _ -> true;
     private BiPredicate<NodeId, LayerRange> kept = (_, _) -> true;
     private Set<NodeId> watched = Set.of();
@@ -168,8 +168,8 @@ final class ReplicaSet {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    TokenCounts counts() {
-        TokenCounts sum = formerCounts;
+    SchedulerCounters counts() {
+        SchedulerCounters sum = formerCounts;
         for (ModelReplica each : all) {
             sum = sum.plus(each.scheduler);
         }

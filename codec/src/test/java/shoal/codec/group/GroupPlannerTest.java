@@ -264,9 +264,9 @@ class GroupPlannerTest {
     @Test
     void twoMembersWaitForTheOneWithBothOfATokensExperts() {
         // Of the 28 pairs of 8 experts, 12 lie with one member.
-        assertEquals((12 * 2 + 16) / 28.0, ExpertSpread.longest(new int[] {4, 4}, new double[] {1, 1}, 2), 1e-12);
+        assertEquals((12 * 2 + 16) / 28.0, ExpertImbalance.longest(new int[] {4, 4}, new double[] {1, 1}, 2), 1e-12);
         assertEquals(
-                (15 * 2 + 12 * 3 + 6) / 28.0, ExpertSpread.longest(new int[] {6, 2}, new double[] {1, 3}, 2), 1e-12);
+                (15 * 2 + 12 * 3 + 6) / 28.0, ExpertImbalance.longest(new int[] {6, 2}, new double[] {1, 3}, 2), 1e-12);
         Swarm swarm = new Swarm().node(A, 80, 64).node(B, 80, 64).stage(A, mixture(32));
         assertEquals(
                 0.8,

@@ -30,7 +30,7 @@ class LinkRatesTest {
             double seconds = 0;
             long sent = 0;
             for (int burst = 0; bursts.nextBytes() > 0; burst++) {
-                double bytes = bursts.nextBytes() * GroupCost.FRAMING;
+                double bytes = bursts.nextBytes() * TensorParallelCostModel.FRAMING;
                 double took = 300e-6 + Math.max(0, bytes - bucket) * Byte.SIZE / bitsPerSecond;
                 bucket = Math.max(0, bucket - bytes);
                 seconds += took;

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class AdmittedSequencesTest {
     private final AdmittedSequences admitted = new AdmittedSequences(5, 2);
-    private final PagePool pool = admitted.pool;
+    private final KvPagePool pool = admitted.pool;
 
     /** Prompts of one kind begin alike. */
     private Sequence ask(int kind, int pages, String user) {
@@ -114,7 +114,7 @@ class AdmittedSequencesTest {
         computed(many.getLast(), 16).inFlight = 1;
         Sequence question = ask(9, 2, "ann");
         assertSame(question, admitted.awaitsRoom());
-        new Precedence(admitted).review(0);
+        new FairSharePreemption(admitted).review(0);
         assertTrue(many.getFirst().yields);
         admitted.end(many.getFirst());
         assertSame(question, admitted.awaitsRoom());

@@ -22,7 +22,7 @@ import shoal.codec.serving.world.HashModel;
 /** An agent's prompt of 30,000 tokens beside other requests, in virtual time, on stages whose tokens cost more the deeper they lie. */
 class LongPromptSimTest {
     private static final int LONG = 30_000;
-    private static final int ONE_CONTEXT = 32_768 / PagePool.PAGE_POSITIONS;
+    private static final int ONE_CONTEXT = 32_768 / KvPagePool.PAGE_POSITIONS;
 
     /** Microseconds of all layers: for a micro-batch, for a token, and for each position that a token attends to. */
     enum Costs {
@@ -202,7 +202,7 @@ class LongPromptSimTest {
         answer(prompt, 1);
         world.batchSizes.clear();
         assertEquals(0, scored(prompt).cached);
-        assertEquals(PromptScores.MOST_PART, Collections.max(world.batchSizes));
+        assertEquals(PromptLogprobs.MOST_PART, Collections.max(world.batchSizes));
         prompt.set(161, HashModel.END);
         assertEquals(160, scored(prompt).cached);
         prompt.set(160, HashModel.END);

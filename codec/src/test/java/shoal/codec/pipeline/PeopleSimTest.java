@@ -31,7 +31,7 @@ class PeopleSimTest {
         world.fixedMicros = costs.fixed / stages;
         world.tokenMicros = costs.token / stages;
         world.attentionMicros = costs.attention / stages;
-        world.pages = positions / PagePool.PAGE_POSITIONS;
+        world.pages = positions / KvPagePool.PAGE_POSITIONS;
         world.snapshotPages = snapshotPages;
         world.endTokens = Set.of();
         world.start();
@@ -93,7 +93,7 @@ class PeopleSimTest {
         start(costs, stages, sequences, queue, positions, snapshot);
         long alone = firstTokenMicros(prompt);
         // The first chunk of a prompt, through all layers. Deeper ones are cut to take little longer.
-        double chunk = 1.25 * (costs.fixed + Batching.MOST_CHUNK * (costs.token + costs.attention * 128));
+        double chunk = 1.25 * (costs.fixed + MicroBatchBuilder.MOST_CHUNK * (costs.token + costs.attention * 128));
         List<Answer> agent = twenty(prompts, answers);
         for (int turn = 0; turn < 4; turn++) {
             world.simulation.runFor(Duration.ofNanos(1000 * (long) (turn == 0 ? 0 : 3 * alone + 7.3 * turn * chunk)));

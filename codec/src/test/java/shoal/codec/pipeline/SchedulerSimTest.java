@@ -160,7 +160,7 @@ class SchedulerSimTest {
         world.kill(Set.of(1));
         world.runUntil(() -> world.recoveries == 1);
         world.simulation.runFor(Duration.ofMillis(400));
-        assertEquals(1 + Math.ceilDiv(4 * 210, Batching.MOST_CHUNK), world.underWay());
+        assertEquals(1 + Math.ceilDiv(4 * 210, MicroBatchBuilder.MOST_CHUNK), world.underWay());
         world.runUntil(world::allOver);
         world.check("weights came late");
         assertEquals(1, world.recoveries);
@@ -186,7 +186,7 @@ class SchedulerSimTest {
             replayed[copies] = world.scheduler.replayedPositions();
             assertEquals(copies == 1, world.scheduler.takenUpPositions() >= 4 * 192, "taken up");
         }
-        assertTrue(replayed[1] <= 4 * (2 * PagePool.PAGE_POSITIONS), "with copies were replayed " + replayed[1]);
+        assertTrue(replayed[1] <= 4 * (2 * KvPagePool.PAGE_POSITIONS), "with copies were replayed " + replayed[1]);
         assertTrue(replayed[0] >= 4 * 200, "without were replayed " + replayed[0]);
     }
 
@@ -270,7 +270,7 @@ class SchedulerSimTest {
         world.submit(9, world.randomPrompt(3000), 1, false, "long");
         world.runUntil(() -> world.answers.get(9L).isOver());
         long gap = longestGap(world, 60);
-        long part = 1000L * (world.fixedMicros + world.tokenMicros * Batching.MOST_CHUNK);
+        long part = 1000L * (world.fixedMicros + world.tokenMicros * MicroBatchBuilder.MOST_CHUNK);
         assertTrue(gap <= usual + 2 * part, "a gap of " + gap + " ns, usual are " + usual);
         assertTrue(gap <= 4 * usual, "a gap of " + gap + " ns, usual are " + usual);
     }
@@ -323,7 +323,7 @@ class SchedulerSimTest {
         IntSummaryStatistics sizes = world.batchSizes.subList(before, world.batchSizes.size()).stream()
                 .mapToInt(Integer::intValue)
                 .summaryStatistics();
-        assertTrue(sizes.getMin() >= sizes.getMax() - 2 * PagePool.PAGE_POSITIONS, "parts are alike: " + sizes);
+        assertTrue(sizes.getMin() >= sizes.getMax() - 2 * KvPagePool.PAGE_POSITIONS, "parts are alike: " + sizes);
         double reached = perfect / took;
         double wanted = 0.9 * parts / (parts + 1);
         assertTrue(reached >= wanted, "reached " + reached + " of perfect, wanted " + wanted + ", parts " + parts);
@@ -342,7 +342,7 @@ class SchedulerSimTest {
         }
         world.check("shared");
         assertEquals(4 * 160, world.scheduler.reusedPositions());
-        int pages = PagePool.pagesOf(160);
+        int pages = KvPagePool.pagesOf(160);
         assertTrue(world.scheduler.pagesUsed() <= pages + 5, "pages used: " + world.scheduler.pagesUsed());
         world.cancel(99);
         world.kill(Set.of(0));

@@ -415,14 +415,14 @@ final class ServingWorld extends PlainSurroundings {
         var told = new HashMap<Long, Integer>();
         dead.copy().forEach((session, inputs) -> {
             int pages = 0;
-            while (pages < inputs.size() / PagePool.PAGE_POSITIONS && random.nextDouble() < copies) {
+            while (pages < inputs.size() / KvPagePool.PAGE_POSITIONS && random.nextDouble() < copies) {
                 pages++;
             }
             if (pages > 0) {
-                pages = dead.recurrent ? inputs.size() / PagePool.PAGE_POSITIONS : pages;
-                told.put(session, pages * PagePool.PAGE_POSITIONS);
+                pages = dead.recurrent ? inputs.size() / KvPagePool.PAGE_POSITIONS : pages;
+                told.put(session, pages * KvPagePool.PAGE_POSITIONS);
                 if (random.nextDouble() >= copiesLost) {
-                    held.put(session, inputs.subList(0, pages * PagePool.PAGE_POSITIONS));
+                    held.put(session, inputs.subList(0, pages * KvPagePool.PAGE_POSITIONS));
                 }
             }
         });

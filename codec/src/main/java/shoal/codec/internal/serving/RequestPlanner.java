@@ -2,7 +2,7 @@ package shoal.codec.internal.serving;
 
 import java.util.List;
 import shoal.codec.internal.pipeline.PipelineSpeed;
-import shoal.codec.internal.pipeline.Workload;
+import shoal.codec.internal.pipeline.SchedulerLoad;
 import shoal.codec.internal.prefix.KvPlanner;
 
 /**
@@ -27,13 +27,13 @@ public final class RequestPlanner {
      * @param queued the requests that wait for a place, or for memory
      * @param freePositions 0 if all places are taken
      */
-    public record Load(PipelineSpeed speed, List<Workload.Job> running, int queued, long freePositions) {}
+    public record Load(PipelineSpeed speed, List<SchedulerLoad.Job> running, int queued, long freePositions) {}
 
     /** @param reuse what the pipeline's memory and its nodes' disks have of the request */
-    public record Offer(Load load, Workload.Reuse reuse) {}
+    public record Offer(Load load, SchedulerLoad.Reuse reuse) {}
 
     /** Returns the index of the best offer; among equals the first. A long beginning that is being computed is never computed twice. */
-    public static int choose(Workload.Job job, List<Offer> offers) {
+    public static int choose(SchedulerLoad.Job job, List<Offer> offers) {
         int cached =
                 offers.stream().mapToInt(offer -> offer.reuse.cached()).max().orElseThrow();
         int coming =
@@ -58,7 +58,7 @@ public final class RequestPlanner {
      *
      * @param held the request's positions that the target has
      */
-    public static double gain(Workload.Job job, Load source, Load target, int held) {
+    public static double gain(SchedulerLoad.Job job, Load source, Load target, int held) {
         return WORTH * micros(job, source)
                 - micros(job.from(held), target)
                 - target.speed.prefillMicros(WASTE * Math.max(0, job.computed() - held))
@@ -66,7 +66,7 @@ public final class RequestPlanner {
     }
 
     /** Until the request ends in this pipeline, and what it takes from the others there meanwhile. */
-    static double micros(Workload.Job job, Load load) {
+    static double micros(SchedulerLoad.Job job, Load load) {
         PipelineSpeed speed = load.speed;
         double prefillBefore = 0;
         double prefillAfter = 0;
@@ -75,7 +75,7 @@ public final class RequestPlanner {
         int longestAnswer = 0;
         boolean runs = false;
         // Prompts take turns, so another delays this one by no more than this one's own length.
-        for (Workload.Job other : load.running) {
+        for (SchedulerLoad.Job other : load.running) {
             if (other.session() == job.session()) {
                 runs = true;
             } else {

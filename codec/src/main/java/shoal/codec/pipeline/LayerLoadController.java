@@ -1,0 +1,351 @@
+package shoal.codec.pipeline;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.LayerInventory.Holding;
+import shoal.codec.wire.Urgency;
+
+/** Orders loads and unloads, and keeps the {@link LayerInventory} true to their results. Idle nodes get spares, and what nothing needs is dropped. */
+final class LayerLoadController {
+    private enum Purpose {
+        STAGE,
+        SPARE,
+        /** A load that its node was told to give up. An older node finishes it all the same. */
+        ABANDONED,
+        UNLOAD
+    }
+
+    private record Transfer(Holding holding, Purpose purpose) {}
+
+    private final ReconcileContext turn;
+    private final NodeRegistry registry;
+    private final PipelineRouteState routes;
+    private final boolean keepsSpares;
+    private final Map<Long, Transfer> transfers = new LinkedHashMap<>();
+    private final StageLoadProgress loads = new StageLoadProgress();
+    private final ReplicationFactor factor = new ReplicationFactor();
+
+    /** Loads whose nodes were lost meanwhile. A node that was only cut off goes on with them. */
+    private final Set<Holding> unanswered = new LinkedHashSet<>();
+
+    private @Nullable LayerInventory inventory;
+
+    /** Whether nodes may hold layers that nothing needs. */
+    private boolean untidy;
+
+    /** Whether other models need the memory that spares would take. */
+    private boolean lean;
+
+    LayerLoadController(ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, boolean keepsSpares) {
+        this.turn = turn;
+        this.registry = registry;
+        this.routes = routes;
+        this.keepsSpares = keepsSpares;
+    }
+
+    void found(ModelParts parts, List<LayerRange> cut) {
+        inventory = new LayerInventory(parts, cut);
+    }
+
+    boolean isModelKnown() {
+        return inventory != null;
+    }
+
+    LayerInventory inventory() {
+        return Objects.requireNonNull(inventory, "the model is not known yet");
+    }
+
+    boolean keeps(Holding holding) {
+        return inventory != null && !lean && inventory.holds(holding) && inventory.isWanted(holding);
+    }
+
+    StageLoadProgress stageLoads() {
+        return loads;
+    }
+
+    void tidySoon() {
+        untidy = true;
+    }
+
+    void tidyIfDue() {
+        if (untidy) {
+            unloadUnwanted();
+        }
+    }
+
+    void setLean(boolean isLean) {
+        lean = isLean;
+        untidy |= lean;
+    }
+
+    void inherit(List<LayerRange> cut, List<NodeId> nodes) {
+        inventory().cutAs(cut);
+        // The last coordinator's machine has often taken a stage with it, and a spare must not wait for a plan.
+        Stream.concat(
+                        LayerInventory.stagesOf(cut, nodes).stream(),
+                        registry.working().stream().flatMap(node -> registry.holdings(node.id()).stream()))
+                .filter(holding -> registry.has(holding.node()) && cut.contains(holding.layers()))
+                .forEach(inventory()::add);
+        inventory().computedBy(nodes);
+    }
+
+    /** A rival that had not stepped down yet may have unloaded a spare. One description can be older than a load, so it takes two. */
+    boolean hasLostSpares(Member node) {
+        List<Holding> before = registry.holdings(node.id());
+        registry.put(node);
+        if (routes.job == null && routes.serving != null) {
+            List<Holding> gone = inventory().of(node.id()).stream()
+                    .filter(holding ->
+                            !before.contains(holding) && !node.loaded().contains(holding.layers()))
+                    .filter(Predicate.not(LayerInventory.stagesOf(routes.serving)::contains))
+                    .toList();
+            gone.forEach(inventory()::remove);
+            return !gone.isEmpty();
+        }
+        return false;
+    }
+
+    /** Releases the draining nodes on which nothing depends any more. */
+    void relieve() {
+        for (NodeId node : registry.leaving()) {
+            boolean computes = routes.serving != null && routes.serving.runsOn(node);
+            if (!computes && (routes.job == null || !routes.job.nodes.contains(node))) {
+                inventory().without(node);
+                turn.add(new UpkeepEffect.Relieve(node));
+            }
+        }
+    }
+
+    /** Returns whether more or fewer spares are wanted now. */
+    boolean followDemand() {
+        int before = factor.copies();
+        boolean paused = factor.pauses();
+        factor.observe(turn, registry.isLarge() ? registry.size() : 0, inventory != null && inventory.isMaking());
+        return factor.copies() != before || factor.pauses() != paused;
+    }
+
+    void pauseSpares() {
+        if (registry.isLarge()) {
+            factor.pause(turn);
+        }
+    }
+
+    long deadlineNanos() {
+        return factor.deadlineNanos();
+    }
+
+    private List<Holding> nextSpares(List<Member> free) {
+        if (registry.isGrowing(turn.nowNanos())) {
+            pauseSpares();
+        }
+        if (factor.pauses()) {
+            return inventory().nextSpares(free, ReplicationFactor.AT_ONCE);
+        }
+        if (!registry.isLarge()) {
+            return inventory().nextSpares(free, Integer.MAX_VALUE);
+        }
+        var next = new ArrayList<>(inventory().nextSpares(free, factor.copies()));
+        Set<String> measured = inventory().planned().holders().stream()
+                .flatMap(List::stream)
+                .map(registry.kinds)
+                .collect(Collectors.toCollection(HashSet::new));
+        next.addAll(inventory()
+                .nextSpares(
+                        free.stream()
+                                .filter(node -> node.pinned() != null
+                                        || node.memoryBytes() > 0 && measured.add(registry.kinds.apply(node.id())))
+                                .toList(),
+                        Integer.MAX_VALUE));
+        return next;
+    }
+
+    /** Frees the spares that neither safety nor the demand calls for. Their layers stay on the disks. */
+    void unloadSurplus() {
+        if (!registry.isLarge() || turn.answers() > 0 || inventory().isMaking()) {
+            return;
+        }
+        List<List<NodeId>> holders = inventory().standing().holders();
+        Set<NodeId> needed = holders.stream()
+                .flatMap(nodes -> nodes.stream().limit(factor.copies()))
+                .collect(Collectors.toSet());
+        Set<String> measured = needed.stream().map(registry.kinds).collect(Collectors.toCollection(HashSet::new));
+        for (Member node : registry.working()) {
+            List<Holding> spares = registry.holdings(node.id()).stream()
+                    .filter(each -> inventory().cut().contains(each.layers()))
+                    .toList();
+            if (!spares.isEmpty()
+                    && node.pinned() == null
+                    && !needed.contains(node.id())
+                    && !(spares.stream().anyMatch(inventory()::holds) && measured.add(registry.kinds.apply(node.id())))) {
+                spares.forEach(this::unload);
+            }
+        }
+    }
+
+    void makeSpares() {
+        Standing now = inventory().standing();
+        List<Member> free = registry.working().stream()
+                .filter(node -> routes.job == null || !routes.job.nodes.contains(node.id()))
+                .filter(node -> !isUnloading(node.id()))
+                .toList();
+        for (Holding spare : keepsSpares && !lean ? nextSpares(free) : List.<Holding>of()) {
+            int shard = inventory().cut().indexOf(spare.layers());
+            if (shard < 0) {
+                // A reserve belongs to no shard of the cut.
+                loadSpare(spare, 0, List.of());
+            } else {
+                loadSpare(spare, shard, now.besides(shard));
+            }
+        }
+        if (routes.serving != null) {
+            var spares = new ArrayList<@Nullable NodeId>();
+            now.holders().forEach(nodes -> spares.add(nodes.size() < 2 ? null : nodes.get(1)));
+            turn.add(new UpkeepEffect.StandBy(spares));
+        }
+    }
+
+    /** The memory for a spare may be free only afterwards. */
+    boolean isUnloading(NodeId node) {
+        return transfers.values().stream()
+                .anyMatch(each -> each.purpose() == Purpose.UNLOAD
+                        && each.holding().node().equals(node));
+    }
+
+    void unloadUnwanted() {
+        untidy = false;
+        for (NodeId node : registry.ids()) {
+            registry.holdings(node).stream().filter(holding -> !isWanted(holding)).forEach(this::unload);
+        }
+    }
+
+    /** Has the nodes of this route drop all but their stages, and returns whether they hold more. */
+    boolean unloadSparesOn(Way way) {
+        List<Holding> spares = way.nodes().stream()
+                .distinct()
+                .flatMap(node -> registry.holdings(node).stream())
+                .filter(Predicate.not(LayerInventory.stagesOf(way)::contains))
+                .toList();
+        spares.forEach(this::unload);
+        return !spares.isEmpty();
+    }
+
+    private boolean isWanted(Holding holding) {
+        // A node that offers no memory keeps no spares.
+        return (lean || registry.memoryBytes(holding.node()) == 0) && routes.serving != null
+                ? LayerInventory.stagesOf(routes.serving).contains(holding)
+                : inventory().isWanted(holding);
+    }
+
+    long unload(Holding holding) {
+        inventory().remove(holding);
+        registry.loaded(holding.node()).remove(holding.layers());
+        long ticket = begin(holding, Purpose.UNLOAD);
+        turn.add(new UpkeepEffect.Unload(ticket, holding.node(), holding.layers()));
+        return ticket;
+    }
+
+    /** Loads for other routes would take the link and the memory that this one needs. What they have fetched stays on the disks. */
+    void abandonLoads(PipelineSetupJob running, Set<Holding> wanted) {
+        new LinkedHashMap<>(transfers).forEach((ticket, transfer) -> {
+            Holding holding = transfer.holding();
+            boolean computes = running.nodes.contains(holding.node());
+            // A move leaves the spares of the serving route alone, unless it needs their machines.
+            boolean isInTheWay = running.moves
+                    ? transfer.purpose() == Purpose.SPARE
+                            && wanted.stream()
+                                    .anyMatch(stage -> stage.node().equals(holding.node())
+                                            && !inventory().holds(stage))
+                    : transfer.purpose() == Purpose.STAGE
+                            || transfer.purpose() == Purpose.SPARE
+                                    && (computes || !running.cut.contains(holding.layers()));
+            if (isInTheWay && !wanted.contains(holding)) {
+                transfers.put(ticket, new Transfer(holding, Purpose.ABANDONED));
+                inventory().made(holding, true);
+                long unloading = unload(holding);
+                if (computes) {
+                    running.awaited.add(unloading);
+                }
+            }
+        });
+    }
+
+    long loadStage(Holding stage, int shard, @Nullable List<NodeId> neighbours) {
+        long ticket = begin(stage, Purpose.STAGE);
+        loads.begun(ticket, stage, shard, inventory().weights(stage), turn.nowNanos());
+        turn.add(new UpkeepEffect.Load(ticket, stage.node(), shard, stage.layers(), neighbours));
+        return ticket;
+    }
+
+    private void loadSpare(Holding spare, int shard, List<NodeId> neighbours) {
+        turn.add(new UpkeepEffect.Load(
+                begin(spare, Purpose.SPARE), spare.node(), shard, spare.layers(), neighbours, Urgency.SPARE));
+    }
+
+    private long begin(Holding holding, Purpose purpose) {
+        unanswered.remove(holding);
+        long ticket = turn.nextTicket();
+        transfers.put(ticket, new Transfer(holding, purpose));
+        return ticket;
+    }
+
+    /** What a node holds, or may still be loading from before it was lost. */
+    List<Holding> occupying(NodeId node) {
+        return Stream.concat(
+                        registry.holdings(node).stream(),
+                        unanswered.stream().filter(each -> each.node().equals(node)))
+                .distinct()
+                .toList();
+    }
+
+    /** The tickets that a node has not answered yet. */
+    List<Long> openAt(NodeId node) {
+        return transfers.entrySet().stream()
+                .filter(each -> each.getValue().holding().node().equals(node))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** The stage that this open ticket loads; null if the ticket is for something else. */
+    @Nullable Holding stageOf(long ticket) {
+        return transfers.get(ticket) instanceof Transfer open && open.purpose() == Purpose.STAGE
+                ? open.holding()
+                : null;
+    }
+
+    /** Returns whether the ticket was open. @param failure null if the load or unload succeeded */
+    boolean ended(long ticket, UpkeepInput.@Nullable NotLoaded failure) {
+        loads.ended(ticket);
+        Transfer transfer = transfers.remove(ticket);
+        if (transfer == null) {
+            return false;
+        }
+        Holding holding = transfer.holding();
+        if (transfer.purpose() != Purpose.UNLOAD && failure != null && !registry.has(holding.node())) {
+            unanswered.add(holding);
+        }
+        if (transfer.purpose() != Purpose.UNLOAD && failure == null && registry.has(holding.node())) {
+            inventory().add(holding);
+            registry.loaded(holding.node()).add(holding.layers());
+            untidy |= !isWanted(holding);
+        }
+        if (transfer.purpose() == Purpose.SPARE) {
+            inventory().made(holding, failure == null);
+            if (failure != null) {
+                turn.note(true, "a spare for layers " + holding.layers() + " is missing: " + failure.why());
+            }
+        }
+        return true;
+    }
+}

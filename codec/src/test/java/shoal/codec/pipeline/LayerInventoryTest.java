@@ -1,0 +1,81 @@
+package shoal.codec.pipeline;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static shoal.codec.serving.PlainSurroundings.id;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.LayerRange;
+
+/** Two shards of two layers, each layer of 10 bytes. Nodes 1 and 2 compute them. */
+final class LayerInventoryTest {
+    private static final LayerRange FRONT = new LayerRange(0, 1);
+    private static final LayerRange BACK = new LayerRange(2, 3);
+
+    private final LayerInventory inventory = new LayerInventory(
+            new ModelParts(
+                    IntStream.range(0, 4)
+                            .mapToObj(layer -> new LayerRange(layer, layer))
+                            .toList(),
+                    Collections.nCopies(4, 10L),
+                    CutCosts.NONE,
+                    Privacy.NONE),
+            List.of(FRONT, BACK));
+
+    LayerInventoryTest() {
+        inventory.add(holding(1, FRONT));
+        inventory.add(holding(2, BACK));
+    }
+
+    private static LayerInventory.Holding holding(int node, LayerRange layers) {
+        return new LayerInventory.Holding(id(node), layers);
+    }
+
+    private static Member member(int node, long memoryBytes, LayerRange... onDisk) {
+        return new Member(id(node), memoryBytes, null, Set.of(), Set.of(onDisk), "");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 0, 1, false", "1, 0, 2, true", "1, 3, 5, true", "1, 4, 5, false", "2, 2, 3, false"})
+    void holdingsOverlapInALayerOnOneNode(int node, int first, int last, boolean overlaps) {
+        assertEquals(overlaps, holding(1, BACK).overlaps(holding(node, new LayerRange(first, last))));
+    }
+
+    @Test
+    void aSpareTakesTheShardWithFewestCopiesAndThenTheOneOnItsDisk() {
+        assertEquals(List.of(holding(3, BACK)), inventory.nextSpares(List.of(member(3, 20, BACK)), Integer.MAX_VALUE));
+        assertEquals(List.of(holding(4, FRONT)), inventory.nextSpares(List.of(member(4, 20, BACK)), Integer.MAX_VALUE));
+    }
+
+    @Test
+    void whatALostNodeWasLoadingIsNoLongerCountedOn() {
+        inventory.nextSpares(List.of(member(3, 20), member(4, 20)), Integer.MAX_VALUE);
+        inventory.without(id(3));
+        assertFalse(inventory.planned().holdsAny(id(3)));
+        assertTrue(inventory.planned().holdsAny(id(4)));
+    }
+
+    @Test
+    void nodesTooSmallForAShardHoldDifferentLayers() {
+        assertEquals(
+                List.of(holding(3, new LayerRange(0, 0)), holding(4, new LayerRange(1, 1))),
+                inventory.nextSpares(List.of(member(3, 19), member(4, 10), member(5, 9)), Integer.MAX_VALUE));
+    }
+
+    @Test
+    void aLoadThatFailedIsTriedAgainOnlyOnceItIsForgiven() {
+        List<Member> small = List.of(member(3, 10));
+        List<LayerInventory.Holding> reserve = inventory.nextSpares(small, Integer.MAX_VALUE);
+        inventory.made(reserve.getFirst(), false);
+        assertEquals(List.of(), inventory.nextSpares(small, Integer.MAX_VALUE));
+        inventory.forgiveFailures();
+        assertEquals(reserve, inventory.nextSpares(small, Integer.MAX_VALUE));
+    }
+}
