@@ -44,8 +44,8 @@ public record Choosing(Sampling sampling, int promptSize, int first, SamplingSta
     void write(ByteWriter out) {
         FrameEncoder.putSampling(out, sampling);
         out.putInt(promptSize).putInt(first);
-        Fields.putState(out, state);
-        Fields.putTokens(out, history);
+        AuditFieldCodec.putState(out, state);
+        AuditFieldCodec.putTokens(out, history);
     }
 
     static Choosing read(ByteCursor in) {
@@ -53,7 +53,7 @@ public record Choosing(Sampling sampling, int promptSize, int first, SamplingSta
                 FrameDecoder.readSampling(in),
                 in.readInt("prompt size"),
                 in.readInt("first chosen position"),
-                Fields.readState(in),
-                Fields.readTokens(in));
+                AuditFieldCodec.readState(in),
+                AuditFieldCodec.readTokens(in));
     }
 }

@@ -113,7 +113,7 @@ public record Claim(
                 .putByte((choice == null ? 0 : HAS_CHOICE) | (helpers.isEmpty() ? 0 : HAS_HELPERS));
         if (choice != null) {
             out.putInt(choice.first());
-            Fields.putState(out, choice.state());
+            AuditFieldCodec.putState(out, choice.state());
             out.putHash(choice.hash());
         }
         out.putHash(output).putHash(logits);
@@ -137,7 +137,7 @@ public record Claim(
                 (parts & HAS_CHOICE) == 0
                         ? null
                         : new Choice(
-                                in.readInt("first chosen position"), Fields.readState(in), in.readHash("choosing")),
+                                in.readInt("first chosen position"), AuditFieldCodec.readState(in), in.readHash("choosing")),
                 in.readHash("output"),
                 in.readHash("logits"),
                 (parts & HAS_HELPERS) == 0 ? List.of() : readHelpers(in));

@@ -85,16 +85,16 @@ public record Receipt(
     /** The signature covers these bytes and not the JSON, so a client may lay that out as it likes. */
     ByteWriter bytes() {
         ByteWriter out = new ByteWriter().putText(model).putHash(root);
-        Fields.putTokens(out, promptTokens);
-        Fields.putTokens(out, tokens);
-        Fields.putTokens(out, endToken == null ? List.of() : List.of(endToken));
+        AuditFieldCodec.putTokens(out, promptTokens);
+        AuditFieldCodec.putTokens(out, tokens);
+        AuditFieldCodec.putTokens(out, endToken == null ? List.of() : List.of(endToken));
         out.putText(text).putByte(pictures ? 1 : 0);
         FrameEncoder.putSampling(out, sampling);
         out.putVarint(legs.size());
         for (Leg leg : legs) {
             out.putInt(leg.first()).putInt(leg.last()).putVarint(leg.stages().size());
             for (Share share : leg.stages()) {
-                Fields.putLayers(out.putHash(share.node().hash()), share.layers());
+                AuditFieldCodec.putLayers(out.putHash(share.node().hash()), share.layers());
                 put(out, share.claim());
                 put(out, share.audit());
             }

@@ -46,7 +46,7 @@ public record StageSetup(
 
     void write(ByteWriter out) {
         out.putHash(model).putHash(file);
-        Fields.putLayers(out, layers);
+        AuditFieldCodec.putLayers(out, layers);
         out.putText(order)
                 .putText(cache)
                 .putInt(contextLength)
@@ -58,7 +58,7 @@ public record StageSetup(
         return new StageSetup(
                 in.readHash("model"),
                 in.readHash("file"),
-                Fields.readLayers(in),
+                AuditFieldCodec.readLayers(in),
                 in.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
                 in.readText("cache", MAX_CACHE_BYTES),
                 in.readInt("context length"),

@@ -16,7 +16,7 @@ public enum SignatureScheme {
     private final String keyAlgorithm;
 
     @SuppressWarnings("ImmutableEnumChecker") // It changes no result.
-    private final CheckedSignatures checked = new CheckedSignatures(4096);
+    private final SignatureCache checked = new SignatureCache(4096);
 
     SignatureScheme(String algorithm, String keyAlgorithm) {
         this.algorithm = algorithm;

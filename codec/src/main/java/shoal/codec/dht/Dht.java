@@ -203,10 +203,10 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private record ProviderQuery(long queryId, Hash256 key, Map<NodeId, SignedRecord> found) implements Goal {}
 
     private static final class Operation {
-        final Lookup lookup;
+        final DhtLookup lookup;
         final Goal goal;
 
-        Operation(Lookup lookup, Goal goal) {
+        Operation(DhtLookup lookup, Goal goal) {
             this.lookup = lookup;
             this.goal = goal;
         }
@@ -226,8 +226,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private final RandomGenerator random;
     private final Function<ProviderRecord, SignedRecord> signer;
     private final RoutingTable table;
-    private final RecordStore store;
-    private final Republisher republisher;
+    private final ProviderRecordStore store;
+    private final ProviderRepublisher republisher;
 
     private final LinkedHashMap<Long, Pending> pending = new LinkedHashMap<>();
     private final Set<Operation> operations = new LinkedHashSet<>();
@@ -286,8 +286,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         this.random = random;
         this.signer = signer;
         table = new RoutingTable(self);
-        store = new RecordStore(self, authentic);
-        republisher = new Republisher(random);
+        store = new ProviderRecordStore(self, authentic);
+        republisher = new ProviderRepublisher(random);
     }
 
     /**
@@ -477,7 +477,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                     }
                     case Frame _ -> List.of();
                 };
-                advance(operation, new Lookup.Answered(from, servers(closer)));
+                advance(operation, new DhtLookup.Answered(from, servers(closer)));
             }
         }
     }
@@ -517,7 +517,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             case Store(Telling telling) -> stored(telling, false);
             case Step(Operation operation) -> {
                 if (contact != null) {
-                    advance(operation, new Lookup.Failed(contact.id()));
+                    advance(operation, new DhtLookup.Failed(contact.id()));
                 }
             }
         }
@@ -526,27 +526,27 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     // ------------------------------------------------------------------------------------------------- lookups
 
     private Operation start(Hash256 target, Goal goal) {
-        var operation = new Operation(new Lookup(target, self, table.closest(target, KBucket.K)), goal);
+        var operation = new Operation(new DhtLookup(target, self, table.closest(target, KBucket.K)), goal);
         operations.add(operation);
         return operation;
     }
 
-    private void advance(Operation operation, Lookup.Input input) {
+    private void advance(Operation operation, DhtLookup.Input input) {
         if (operation.goal instanceof Fill(int bucket) && table.bucketSize(bucket) >= ENOUGH_IN_A_BUCKET) {
             operations.remove(operation);
         }
         if (!operations.contains(operation)) {
             return;
         }
-        for (Lookup.Effect effect : operation.lookup.handle(input, nowNanos)) {
+        for (DhtLookup.Effect effect : operation.lookup.handle(input, nowNanos)) {
             switch (effect) {
-                case Lookup.Ask(Contact contact) -> {
+                case DhtLookup.Ask(Contact contact) -> {
                     Frame question = operation.goal instanceof ProviderQuery
                             ? new Frame.FindProviders(operation.lookup.target())
                             : new Frame.FindNode(operation.lookup.target());
                     ask(contact, question, new Step(operation));
                 }
-                case Lookup.Done(List<Contact> closest) -> {
+                case DhtLookup.Done(List<Contact> closest) -> {
                     operations.remove(operation);
                     reached(operation.goal, closest);
                 }
@@ -579,17 +579,17 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             throw new IllegalStateException("query " + queryId + " is known, or queries are more than " + MAX_QUERIES);
         }
         boolean mustWait = joining == Joining.TRYING || joining == Joining.PAUSING || joining == Joining.LOOKING;
-        var operation = new Operation(new Lookup(target, self, table.closest(target, KBucket.K)), goal);
+        var operation = new Operation(new DhtLookup(target, self, table.closest(target, KBucket.K)), goal);
         operations.add(operation);
         queries.put(queryId, operation);
         if (goal instanceof ProviderQuery query) {
-            found(query, store.find(query.key, nowSeconds(), RecordStore.MAX_PER_KEY, random));
+            found(query, store.find(query.key, nowSeconds(), ProviderRecordStore.MAX_PER_KEY, random));
         }
         if (mustWait) {
             waitingQueries.add(queryId);
             operations.remove(operation);
         } else {
-            advance(operation, new Lookup.Start());
+            advance(operation, new DhtLookup.Start());
         }
     }
 
@@ -602,7 +602,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             if (old != null) {
                 Operation operation = start(old.lookup.target(), old.goal);
                 queries.put(queryId, operation);
-                advance(operation, new Lookup.Start());
+                advance(operation, new DhtLookup.Start());
             }
         }
     }
@@ -651,7 +651,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             if (republisher.takeSigning(key, nowNanos)) {
                 keepOwn(key);
             }
-            advance(start(key, new Tell(key)), new Lookup.Start());
+            advance(start(key, new Tell(key)), new DhtLookup.Start());
         }
     }
 
@@ -661,14 +661,14 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         if (payload == null || ownEndpoints.isEmpty()) {
             return null;
         }
-        SignedRecord signed = sign(key, payload, Republisher.LIFETIME_SECONDS);
+        SignedRecord signed = sign(key, payload, ProviderRepublisher.LIFETIME_SECONDS);
         store.add(signed, nowSeconds());
         return signed;
     }
 
     private SignedRecord sign(Hash256 key, byte[] payload, long lifetimeSeconds) {
         long issued = Math.max(nowSeconds(), lastIssuedSeconds + 1);
-        issued = Math.min(issued, nowSeconds() + RecordStore.MAX_SKEW_SECONDS / 2);
+        issued = Math.min(issued, nowSeconds() + ProviderRecordStore.MAX_SKEW_SECONDS / 2);
         lastIssuedSeconds = issued;
         List<Endpoint> endpoints = ownEndpoints.subList(0, Math.min(Contact.MAX_ENDPOINTS, ownEndpoints.size()));
         return signer.apply(
@@ -693,7 +693,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         if (republisher.payload(key) == null) {
             return null;
         }
-        for (SignedRecord signed : store.find(key, nowSeconds(), RecordStore.MAX_PER_KEY, random)) {
+        for (SignedRecord signed : store.find(key, nowSeconds(), ProviderRecordStore.MAX_PER_KEY, random)) {
             if (signed.record().provider().id().equals(self)) {
                 return signed;
             }
@@ -738,7 +738,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
      */
     private void handOver(Contact newcomer) {
         int handed = 0;
-        for (Hash256 key : store.keys(RecordStore.MAX_RECORDS)) {
+        for (Hash256 key : store.keys(ProviderRecordStore.MAX_RECORDS)) {
             if (handed >= MAX_HANDED_OVER) {
                 return;
             }
@@ -831,7 +831,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                 checkLife(hint);
             }
         }
-        advance(operation, new Lookup.Start());
+        advance(operation, new DhtLookup.Start());
     }
 
     private void joinFailed() {
@@ -878,7 +878,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                 : Math.min(table.bucketIndex(closest.getLast().id().hash()), 32);
         for (int bucket = 0; bucket <= deepest; bucket++) {
             if (table.bucketSize(bucket) < ENOUGH_IN_A_BUCKET) {
-                advance(start(table.randomIn(bucket, random), new Fill(bucket)), new Lookup.Start());
+                advance(start(table.randomIn(bucket, random), new Fill(bucket)), new DhtLookup.Start());
             }
         }
     }
@@ -935,7 +935,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             remembered.forEach(this::askToJoin);
         }
         table.staleSince(nowNanos - FRESH_NANOS).forEach(this::checkLife);
-        advance(start(self.hash(), new Refresh(false)), new Lookup.Start());
+        advance(start(self.hash(), new Refresh(false)), new DhtLookup.Start());
         refreshBuckets();
     }
 
@@ -958,7 +958,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         if (lookupDeadlineNanos() <= nowNanos) {
             for (Operation operation : List.copyOf(operations)) {
                 if (operation.lookup.deadlineNanos() <= nowNanos) {
-                    advance(operation, new Lookup.Tick());
+                    advance(operation, new DhtLookup.Tick());
                 }
             }
         }

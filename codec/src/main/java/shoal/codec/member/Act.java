@@ -115,8 +115,8 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
                 new Remove(
                         in.readLong("serial"),
                         new NodeId(in.readHash("machine")),
-                        Fields.readFlag(in, "stays a member"),
-                        Set.copyOf(Fields.readList(in, "acts", MAX_ACTS, () -> in.readHash("act"))),
+                        MemberFieldCodec.readFlag(in, "stays a member"),
+                        Set.copyOf(MemberFieldCodec.readList(in, "acts", MAX_ACTS, () -> in.readHash("act"))),
                         Optional.of(in.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES))
                                 .filter(bytes -> bytes.length > 0)
                                 .map(bytes -> Signed.parse(ByteBuffer.wrap(bytes)))

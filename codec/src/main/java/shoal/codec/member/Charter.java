@@ -46,8 +46,8 @@ public record Charter(
         Bounds.requireText("cluster", cluster, Frame.MAX_TEXT_BYTES);
         Bounds.requireRange("models", models.size(), 0, MAX_MODELS);
         models.forEach(model -> Bounds.requireText("model", model, Frame.MAX_TEXT_BYTES));
-        addresses = Fields.bounded(addresses);
-        relays = Fields.bounded(relays);
+        addresses = MemberFieldCodec.bounded(addresses);
+        relays = MemberFieldCodec.bounded(relays);
         models = List.copyOf(models);
         presets = Map.copyOf(presets);
         settings = Map.copyOf(settings);
@@ -108,8 +108,8 @@ public record Charter(
 
     void write(ByteWriter out) {
         out.putText(name).putText(cluster).putVarint(isPrivate ? 1 : 0);
-        Fields.putAddresses(out, addresses);
-        Fields.putAddresses(out, relays);
+        MemberFieldCodec.putAddresses(out, addresses);
+        MemberFieldCodec.putAddresses(out, relays);
         out.putVarint(models.size());
         models.forEach(out::putText);
         out.putVarint(modelBytes);
@@ -137,7 +137,7 @@ public record Charter(
         }
         var values = new HashMap<String, String>();
         if (in.remaining() > 0) {
-            Fields.readList(
+            MemberFieldCodec.readList(
                             in,
                             "settings",
                             MAX_SETTINGS,
@@ -152,10 +152,10 @@ public record Charter(
         return new Charter(
                 in.readText("name", Member.MAX_NAME_BYTES),
                 in.readText("cluster", Frame.MAX_TEXT_BYTES),
-                Fields.readFlag(in, "private"),
-                Fields.readAddresses(in),
-                Fields.readAddresses(in),
-                Fields.readList(in, "models", MAX_MODELS, () -> in.readText("model", Frame.MAX_TEXT_BYTES)),
+                MemberFieldCodec.readFlag(in, "private"),
+                MemberFieldCodec.readAddresses(in),
+                MemberFieldCodec.readAddresses(in),
+                MemberFieldCodec.readList(in, "models", MAX_MODELS, () -> in.readText("model", Frame.MAX_TEXT_BYTES)),
                 in.readVarint("model bytes", 0, Varint.MAX));
     }
 }

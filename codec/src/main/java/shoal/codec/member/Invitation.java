@@ -65,10 +65,10 @@ public record Invitation(Hash256 ticket, Right right, long issuedAt, long expire
     private static Invitation read(ByteCursor in) {
         return new Invitation(
                 in.readHash("ticket"),
-                Fields.readRight(in),
+                MemberFieldCodec.readRight(in),
                 in.readVarint("issued at", 0, Varint.MAX),
                 in.readVarint("expires at", 0, Varint.MAX),
                 (int) in.readVarint("uses", 1, Roster.MAX_MEMBERS),
-                in.remaining() == 0 || Fields.readFlag(in, "may coordinate"));
+                in.remaining() == 0 || MemberFieldCodec.readFlag(in, "may coordinate"));
     }
 }

@@ -40,8 +40,8 @@ public record InvitationCode(ByteBuffer owner, ByteBuffer ticket, List<Endpoint>
     public InvitationCode {
         Bounds.requireRange("owner bytes", owner.remaining(), OWNER_BYTES, OWNER_BYTES);
         Bounds.requireRange("ticket bytes", ticket.remaining(), TICKET_BYTES, TICKET_BYTES);
-        addresses = Fields.bounded(addresses);
-        relays = Fields.bounded(relays);
+        addresses = MemberFieldCodec.bounded(addresses);
+        relays = MemberFieldCodec.bounded(relays);
     }
 
     public static ByteBuffer prefixOf(NodeId owner) {

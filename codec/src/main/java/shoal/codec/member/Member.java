@@ -33,7 +33,7 @@ public record Member(
 
     public Member {
         requireName(name);
-        addresses = Fields.bounded(addresses);
+        addresses = MemberFieldCodec.bounded(addresses);
     }
 
     /** Turns typed text into a name: short, and without terminal control characters. */
@@ -71,7 +71,7 @@ public record Member(
     void write(ByteWriter out) {
         out.putLong(serial).putHash(id.hash()).putText(name).putVarint(right.ordinal());
         out.putVarint(canStandBy ? 1 : 0).putVarint(reachable ? 1 : 0);
-        Fields.putAddresses(out, addresses);
+        MemberFieldCodec.putAddresses(out, addresses);
     }
 
     static Member read(ByteCursor in) {
@@ -79,9 +79,9 @@ public record Member(
                 in.readLong("serial"),
                 new NodeId(in.readHash("machine")),
                 in.readText("name", MAX_NAME_BYTES),
-                Fields.readRight(in),
-                Fields.readFlag(in, "can stand by"),
-                Fields.readFlag(in, "reachable"),
-                Fields.readAddresses(in));
+                MemberFieldCodec.readRight(in),
+                MemberFieldCodec.readFlag(in, "can stand by"),
+                MemberFieldCodec.readFlag(in, "reachable"),
+                MemberFieldCodec.readAddresses(in));
     }
 }

@@ -40,7 +40,7 @@ public sealed interface Delivery {
         switch (this) {
             case AskPlan(Hash256 root) -> out.putVarint(0).putHash(root);
             case Plan(List<ModelFiles.Share> stages) ->
-                Fields.putList(
+                ModelFieldCodec.putList(
                         out.putVarint(1),
                         stages,
                         stage -> putLayers(out.putHash(stage.machine().hash()), stage.layers()));
@@ -61,10 +61,10 @@ public sealed interface Delivery {
         return switch ((int) in.readVarint("kind of message", 0, 3)) {
             case 0 -> new AskPlan(in.readHash("root"));
             case 1 ->
-                new Plan(Fields.list(
+                new Plan(ModelFieldCodec.list(
                         in, () -> new ModelFiles.Share(new NodeId(in.readHash("machine")), readLayers(in))));
             case 2 -> new Bring(in.readHash("root"), readLayers(in));
-            default -> new Brought(Fields.number(in), Fields.number(in));
+            default -> new Brought(ModelFieldCodec.number(in), ModelFieldCodec.number(in));
         };
     }
 

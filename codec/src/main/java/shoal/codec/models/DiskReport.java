@@ -87,7 +87,7 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
 
     public byte[] toBytes() {
         var out = new ByteWriter().putVarint(roomBytes).putVarint(memoryBytes);
-        Fields.putList(
+        ModelFieldCodec.putList(
                 out,
                 held,
                 file -> out.putHash(file.root)
@@ -98,7 +98,7 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
                         .putVarint(file.linkedBytes)
                         .putVarint(file.owedBytes)
                         .putText(file.trouble));
-        Fields.putList(
+        ModelFieldCodec.putList(
                 out,
                 pulls,
                 pull -> out.putText(pull.name)
@@ -107,7 +107,7 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
                         .putVarint(pull.completed)
                         .putVarint(pull.total)
                         .putVarint(pull.failed ? 1 : 0));
-        Fields.putList(out, waits, wait -> out.putHash(wait.root).putText(wait.line));
+        ModelFieldCodec.putList(out, waits, wait -> out.putHash(wait.root).putText(wait.line));
         return out.toBytes();
     }
 
@@ -115,30 +115,30 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
     public static DiskReport parse(byte[] bytes) {
         var in = new ByteCursor(bytes);
         return new DiskReport(
-                Fields.number(in),
-                Fields.number(in),
-                Fields.list(
+                ModelFieldCodec.number(in),
+                ModelFieldCodec.number(in),
+                ModelFieldCodec.list(
                         in,
                         () -> new Held(
                                 in.readHash("root"),
                                 Bitfield.parse(in.readSizedBytes("pieces", Frame.Holding.MAX_BITFIELD_BYTES), (int)
                                         in.readVarint("piece count", 1, 8L * Frame.Holding.MAX_BITFIELD_BYTES)),
-                                Fields.number(in),
-                                Fields.number(in),
-                                Fields.number(in),
-                                Fields.number(in),
-                                Fields.text(in))),
-                Fields.list(
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.text(in))),
+                ModelFieldCodec.list(
                         in,
                         () -> new Pull(
-                                Fields.text(in),
-                                Fields.number(in),
-                                Fields.text(in),
-                                Fields.number(in),
-                                Fields.number(in),
-                                Fields.flag(in))),
+                                ModelFieldCodec.text(in),
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.text(in),
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.flag(in))),
                 in.remaining() == 0
                         ? List.of()
-                        : Fields.list(in, () -> new Wait(in.readHash("root"), Fields.text(in))));
+                        : ModelFieldCodec.list(in, () -> new Wait(in.readHash("root"), ModelFieldCodec.text(in))));
     }
 }

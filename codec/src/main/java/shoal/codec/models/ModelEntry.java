@@ -161,16 +161,16 @@ public record ModelEntry(
     static ModelEntry parse(byte[] bytes) {
         var in = new ByteCursor(bytes);
         var old = new ModelEntry(
-                Fields.text(in),
-                Fields.number(in),
-                Fields.number(in),
+                ModelFieldCodec.text(in),
+                ModelFieldCodec.number(in),
+                ModelFieldCodec.number(in),
                 State.values()[(int) in.readVarint("state", 0, State.values().length - 1)],
-                Fields.text(in),
-                Fields.text(in),
+                ModelFieldCodec.text(in),
+                ModelFieldCodec.text(in),
                 ModelPreset.parse(in.readSizedBytes("preset", ModelPreset.MAX_BYTES)),
-                Fields.flag(in),
-                Fields.flag(in) ? ModelFiles.read(in) : null,
-                Fields.flag(in));
+                ModelFieldCodec.flag(in),
+                ModelFieldCodec.flag(in) ? ModelFiles.read(in) : null,
+                ModelFieldCodec.flag(in));
         if (old.files == null || in.remaining() == 0) {
             return old;
         }
@@ -183,7 +183,7 @@ public record ModelEntry(
                 old.file,
                 old.source,
                 old.preset,
-                Fields.flag(in),
+                ModelFieldCodec.flag(in),
                 files,
                 old.sourcesFreed);
     }

@@ -98,7 +98,7 @@ public record ModelFiles(
 
     /** The overlays are left to {@link ModelEntry}. */
     void write(ByteWriter out) {
-        Fields.putList(
+        ModelFieldCodec.putList(
                 out,
                 with(Overlays.NONE).all(),
                 file -> out.putHash(file.infoHash())
@@ -111,14 +111,14 @@ public record ModelFiles(
                 .putVarint(facts.hidden)
                 .putVarint(facts.contextLength)
                 .putText(facts.chatTemplate);
-        Fields.putList(out, facts.capabilities, out::putText);
-        Fields.putList(
+        ModelFieldCodec.putList(out, facts.capabilities, out::putText);
+        ModelFieldCodec.putList(
                 out,
                 origins,
                 origin -> out.putText(origin.address.toString())
                         .putVarint(origin.size)
                         .putText(origin.sha256));
-        Fields.putList(
+        ModelFieldCodec.putList(
                 out,
                 shares,
                 share -> out.putHash(share.machine.hash())
@@ -127,31 +127,31 @@ public record ModelFiles(
     }
 
     static ModelFiles read(ByteCursor in) {
-        List<FileEntry> files = Fields.list(
+        List<FileEntry> files = ModelFieldCodec.list(
                 in,
                 () -> new FileEntry(
                         in.readHash("info-hash"),
                         in.readHash("root"),
-                        Metainfo.checkName(Fields.text(in)),
-                        Fields.number(in)));
+                        Metainfo.checkName(ModelFieldCodec.text(in)),
+                        ModelFieldCodec.number(in)));
         Bounds.requireRange("files of a model", files.size(), 1, 2);
         return new ModelFiles(
                 files.getFirst(),
                 files.size() == 1 ? null : files.getLast(),
                 new Facts(
-                        Fields.text(in),
-                        Fields.text(in),
-                        Fields.count(in),
-                        Fields.count(in),
-                        Fields.count(in),
-                        Fields.text(in),
-                        Fields.list(in, () -> Fields.text(in))),
-                Fields.list(
-                        in, () -> new Origin(WebAddress.parse(Fields.text(in)), Fields.number(in), Fields.text(in))),
-                Fields.list(
+                        ModelFieldCodec.text(in),
+                        ModelFieldCodec.text(in),
+                        ModelFieldCodec.count(in),
+                        ModelFieldCodec.count(in),
+                        ModelFieldCodec.count(in),
+                        ModelFieldCodec.text(in),
+                        ModelFieldCodec.list(in, () -> ModelFieldCodec.text(in))),
+                ModelFieldCodec.list(
+                        in, () -> new Origin(WebAddress.parse(ModelFieldCodec.text(in)), ModelFieldCodec.number(in), ModelFieldCodec.text(in))),
+                ModelFieldCodec.list(
                         in,
                         () -> new Share(
                                 new NodeId(in.readHash("machine")),
-                                new LayerRange(Fields.count(in), Fields.count(in)))));
+                                new LayerRange(ModelFieldCodec.count(in), ModelFieldCodec.count(in)))));
     }
 }

@@ -150,13 +150,13 @@ public record ModelList(List<ModelEntry> entries) {
 
     public byte[] toBytes() {
         var out = new ByteWriter();
-        Fields.putList(out, entries, entry -> out.putSizedBytes(entry.toBytes()));
+        ModelFieldCodec.putList(out, entries, entry -> out.putSizedBytes(entry.toBytes()));
         return out.toBytes();
     }
 
     /** @throws MalformedException if it is none */
     public static ModelList parse(byte[] bytes) {
         var in = new ByteCursor(bytes);
-        return new ModelList(Fields.list(in, () -> ModelEntry.parse(in.readSizedBytes("entry", MAX_BYTES))));
+        return new ModelList(ModelFieldCodec.list(in, () -> ModelEntry.parse(in.readSizedBytes("entry", MAX_BYTES))));
     }
 }

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
@@ -511,7 +511,7 @@ final class AdmittedSequences {
         index.forget(sequence);
         pool.release(sequence.pages);
         sequence.forget();
-        if (sequence.size() > KvPlanner.LEAST_GAIN || !pool.grow(sequence.pages, sequence.size())) {
+        if (sequence.size() > KvTransferPlanner.LEAST_GAIN || !pool.grow(sequence.pages, sequence.size())) {
             sequence.putBack = true;
             settle(sequence);
         }

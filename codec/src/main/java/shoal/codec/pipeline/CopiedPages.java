@@ -1,7 +1,7 @@
 package shoal.codec.pipeline;
 
 import java.util.Map;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 
 /**
  * Keys and values that a stage which takes over was sent before, by the one that is lost.
@@ -22,7 +22,7 @@ public record CopiedPages(Map<Long, Integer> positions, long nanosPerPosition) {
      */
     int worthTaking(long session, PipelineCostModel cost) {
         int held = positions.getOrDefault(session, 0) / KvPagePool.PAGE_POSITIONS * KvPagePool.PAGE_POSITIONS;
-        boolean slower = cost.isKnown() && !KvPlanner.copyingPays(nanosPerPosition, 1000 * cost.perTokenMicros());
+        boolean slower = cost.isKnown() && !KvTransferPlanner.copyingPays(nanosPerPosition, 1000 * cost.perTokenMicros());
         return slower ? 0 : held;
     }
 }

@@ -10,7 +10,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.internal.pipeline.KvConnector;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 
 /** The scheduler's side of the {@link KvConnector}. */
 final class PendingKvLoads implements KvConnector {
@@ -41,7 +41,7 @@ final class PendingKvLoads implements KvConnector {
         int most = Math.min(text, isNew ? Integer.MAX_VALUE : sequence.computed)
                 / KvPagePool.PAGE_POSITIONS
                 * KvPagePool.PAGE_POSITIONS;
-        if (most - held < KvPlanner.LEAST_GAIN || sequence.wasRetried || !matches.test(sequence.id())) {
+        if (most - held < KvTransferPlanner.LEAST_GAIN || sequence.wasRetried || !matches.test(sequence.id())) {
             goOn(sequence);
             return;
         }

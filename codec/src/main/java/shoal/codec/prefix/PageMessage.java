@@ -9,7 +9,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.Fields;
+import shoal.codec.internal.prefix.PrefixFieldCodec;
 import shoal.codec.wire.Frame;
 
 /** Copies KV pages between running stages. The coordinator has one node offer them and another append them, and never sees them itself. */
@@ -52,21 +52,21 @@ public sealed interface PageMessage {
         var out = new ByteWriter();
         switch (this) {
             case Offer offer ->
-                Fields.putLayers(put(out.putByte(FIRST_NUMBER), offer.place(), offer.span()), offer.layers())
+                PrefixFieldCodec.putLayers(put(out.putByte(FIRST_NUMBER), offer.place(), offer.span()), offer.layers())
                         .putLong(offer.ticket())
                         .putHash(offer.taker().hash());
             case Append append ->
-                Fields.putList(
+                PrefixFieldCodec.putList(
                         put(out.putByte(FIRST_NUMBER + 1), append.place(), append.span()), append.sources(), source -> {
-                            Fields.putAddresses(
+                            PrefixFieldCodec.putAddresses(
                                     out.putHash(source.node().id().hash()),
                                     source.node().endpoints());
-                            Fields.putLayers(out, source.layers()).putLong(source.ticket());
+                            PrefixFieldCodec.putLayers(out, source.layers()).putLong(source.ticket());
                         });
             case Take take -> out.putByte(FIRST_NUMBER + 2).putLong(take.ticket());
             case Bytes bytes ->
                 out.putByte(FIRST_NUMBER + 3).putBytes(bytes.next().duplicate());
-            case Done done -> Fields.putList(out.putByte(FIRST_NUMBER + 4), done.bytesPerSecond(), out::putVarint);
+            case Done done -> PrefixFieldCodec.putList(out.putByte(FIRST_NUMBER + 4), done.bytesPerSecond(), out::putVarint);
         }
         return new Frame.Prefix(out.asBuffer());
     }
@@ -81,40 +81,40 @@ public sealed interface PageMessage {
             throw new MalformedException(frame.type() + " is no message about pages");
         }
         int most = Frame.GenerationStarted.MAX_STAGES;
-        return Fields.readWhole(message, "a message about pages", in -> switch ((int)
+        return PrefixFieldCodec.readWhole(message, "a message about pages", in -> switch ((int)
                         in.readVarint("message", FIRST_NUMBER, FIRST_NUMBER + 4)
                 - FIRST_NUMBER) {
             case 0 ->
                 new Offer(
-                        Fields.readPlace(in),
+                        PrefixFieldCodec.readPlace(in),
                         span(in),
-                        Fields.readLayers(in),
+                        PrefixFieldCodec.readLayers(in),
                         in.readLong("ticket"),
                         new NodeId(in.readHash("taker")));
             case 1 ->
-                new Append(Fields.readPlace(in), span(in), Fields.readList(in, "sources", most, () -> source(in)));
+                new Append(PrefixFieldCodec.readPlace(in), span(in), PrefixFieldCodec.readList(in, "sources", most, () -> source(in)));
             case 2 -> new Take(in.readLong("ticket"));
             case 3 -> new Bytes(in.readSlice("bytes", in.remaining()));
-            default -> new Done(Fields.readList(in, "rates", most, () -> Fields.readSize(in, "rate")));
+            default -> new Done(PrefixFieldCodec.readList(in, "rates", most, () -> PrefixFieldCodec.readSize(in, "rate")));
         });
     }
 
     private static ByteWriter put(ByteWriter out, PrefixMessage.Place place, Span span) {
-        Fields.putNumbers(Fields.putPlace(out, place).putVarint(span.from()).putVarint(span.to()), span.snapshots());
+        PrefixFieldCodec.putNumbers(PrefixFieldCodec.putPlace(out, place).putVarint(span.from()).putVarint(span.to()), span.snapshots());
         return out;
     }
 
     private static Span span(ByteCursor in) {
         return new Span(
-                Fields.readNumber(in, "from"),
-                Fields.readNumber(in, "to"),
-                Fields.readNumbers(in, "snapshots", PrefixHeader.MAX_SNAPSHOTS));
+                PrefixFieldCodec.readNumber(in, "from"),
+                PrefixFieldCodec.readNumber(in, "to"),
+                PrefixFieldCodec.readNumbers(in, "snapshots", PrefixHeader.MAX_SNAPSHOTS));
     }
 
     private static Source source(ByteCursor in) {
         return new Source(
-                new Contact(new NodeId(in.readHash("node")), Fields.readAddresses(in)),
-                Fields.readLayers(in),
+                new Contact(new NodeId(in.readHash("node")), PrefixFieldCodec.readAddresses(in)),
+                PrefixFieldCodec.readLayers(in),
                 in.readLong("ticket"));
     }
 }

@@ -7,7 +7,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.Fields;
+import shoal.codec.internal.prefix.PrefixFieldCodec;
 import shoal.codec.wire.Frame;
 
 /** One remote prefill, in this order: {@link Ask}, {@link Offer}, some probes, {@link Read}, then {@link Block}s. */
@@ -74,7 +74,7 @@ public sealed interface PrefillMessage {
                         .putVarint(offer.mostTokens());
             case AskProbe probe -> out.putByte(6).putVarint(probe.bytes());
             case Probe probe -> out.putByte(2).putBytes(new byte[probe.bytes()]);
-            case Read read -> Fields.putNumbers(out.putByte(3).putText(read.cache()), read.tokens());
+            case Read read -> PrefixFieldCodec.putNumbers(out.putByte(3).putText(read.cache()), read.tokens());
             case Block block ->
                 out.putByte(4)
                         .putVarint(block.layer())
@@ -95,26 +95,26 @@ public sealed interface PrefillMessage {
         if (!(frame instanceof Frame.Prefill(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message of a prefill");
         }
-        return Fields.readWhole(message, "a message of a prefill", in -> switch ((int) in.readVarint("message", 0, 6)) {
+        return PrefixFieldCodec.readWhole(message, "a message of a prefill", in -> switch ((int) in.readVarint("message", 0, 6)) {
             case 0 -> new Ask(in.readHash("model"), in.readVarint("forwarded", 0, 1) == 1);
             case 1 ->
                 new Offer(
                         new NodeId(in.readHash("reader")),
                         StateKind.read(in),
-                        Fields.readSize(in, "time of a token"),
-                        Fields.readNumber(in, "most tokens"));
+                        PrefixFieldCodec.readSize(in, "time of a token"),
+                        PrefixFieldCodec.readNumber(in, "most tokens"));
             case 2 -> new Probe(in.readSlice("filler", in.remaining()).remaining());
             case 3 ->
-                new Read(Fields.readText(in, "cache type"), Fields.readNumbers(in, "tokens", PageHashes.MAX_POSITIONS));
+                new Read(PrefixFieldCodec.readText(in, "cache type"), PrefixFieldCodec.readNumbers(in, "tokens", PageHashes.MAX_POSITIONS));
             case 4 ->
                 new Block(
-                        Fields.readNumber(in, "layer"),
-                        Fields.readNumber(in, "part"),
+                        PrefixFieldCodec.readNumber(in, "layer"),
+                        PrefixFieldCodec.readNumber(in, "part"),
                         in.readVarint("snapshot", 0, 1) == 1,
-                        Fields.readNumber(in, "first position"),
-                        Fields.readNumber(in, "end"),
-                        Fields.readSize(in, "size"),
-                        Fields.readSize(in, "offset"),
+                        PrefixFieldCodec.readNumber(in, "first position"),
+                        PrefixFieldCodec.readNumber(in, "end"),
+                        PrefixFieldCodec.readSize(in, "size"),
+                        PrefixFieldCodec.readSize(in, "offset"),
                         in.readSlice("bytes", in.remaining()));
             case 5 -> new End();
             default -> new AskProbe((int) in.readVarint("probe size", 0, MAX_PROBE_BYTES));

@@ -10,7 +10,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.prefix.Fields;
+import shoal.codec.internal.prefix.PrefixFieldCodec;
 
 /**
  * The start of a prefix file, which fixes where everything else lies (docs/internals/FORMATS.md). The parts follow it in order.
@@ -138,14 +138,14 @@ public record PrefixHeader(
     }
 
     public ByteBuffer toBytes() {
-        ByteWriter out = Fields.putLayers(kind.write(new ByteWriter()), layers);
-        Fields.putPages(out, pages);
-        Fields.putNumbers(out, snapshots);
-        Fields.putList(
+        ByteWriter out = PrefixFieldCodec.putLayers(kind.write(new ByteWriter()), layers);
+        PrefixFieldCodec.putPages(out, pages);
+        PrefixFieldCodec.putNumbers(out, snapshots);
+        PrefixFieldCodec.putList(
                 out,
                 parts,
                 part -> out.putVarint(part.layer()).putVarint(part.pageBytes()).putVarint(part.snapshotBytes()));
-        Fields.putNumbers(out, tokens);
+        PrefixFieldCodec.putNumbers(out, tokens);
         out.putHash(salt);
         return new ByteWriter()
                 .putLong(MAGIC)
@@ -184,23 +184,23 @@ public record PrefixHeader(
         if (told != checksum(fields.duplicate())) {
             throw new MalformedException("its header has a wrong checksum");
         }
-        return Fields.readWhole(
+        return PrefixFieldCodec.readWhole(
                 fields,
                 "its header",
                 in -> new PrefixHeader(
                         StateKind.read(in),
-                        Fields.readLayers(in),
-                        Fields.readPages(in),
-                        Fields.readNumbers(in, "snapshots", MAX_SNAPSHOTS),
-                        Fields.readList(
+                        PrefixFieldCodec.readLayers(in),
+                        PrefixFieldCodec.readPages(in),
+                        PrefixFieldCodec.readNumbers(in, "snapshots", MAX_SNAPSHOTS),
+                        PrefixFieldCodec.readList(
                                 in,
                                 "parts",
                                 MAX_PARTS,
                                 () -> new Part(
-                                        Fields.readNumber(in, "layer"),
-                                        Fields.readSize(in, "page"),
-                                        Fields.readSize(in, "snapshot"))),
-                        Fields.readNumbers(in, "tokens", PageHashes.MAX_POSITIONS),
+                                        PrefixFieldCodec.readNumber(in, "layer"),
+                                        PrefixFieldCodec.readSize(in, "page"),
+                                        PrefixFieldCodec.readSize(in, "snapshot"))),
+                        PrefixFieldCodec.readNumbers(in, "tokens", PageHashes.MAX_POSITIONS),
                         in.readHash("salt")));
     }
 

@@ -10,7 +10,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.Fields;
+import shoal.codec.internal.prefix.PrefixFieldCodec;
 import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.wire.Frame;
 
@@ -22,7 +22,7 @@ public sealed interface PrefixMessage {
     /** A prompt as one pipeline computes it. The node adds its own cache type. */
     record Subject(Hash256 model, String order, PageHashes pages) {
         public Subject {
-            Bounds.requireText("order", order, Fields.MAX_TEXT_BYTES);
+            Bounds.requireText("order", order, PrefixFieldCodec.MAX_TEXT_BYTES);
             Bounds.requireRange("positions", pages.positions(), 1, PageHashes.MAX_POSITIONS);
         }
 
@@ -88,30 +88,30 @@ public sealed interface PrefixMessage {
     default Frame.Prefix toFrame() {
         var out = new ByteWriter();
         switch (this) {
-            case Find find -> Fields.putSubject(out.putByte(0), find.subject());
-            case FindMade find -> Fields.putSubject(out.putByte(9), find.subject());
+            case Find find -> PrefixFieldCodec.putSubject(out.putByte(0), find.subject());
+            case FindMade find -> PrefixFieldCodec.putSubject(out.putByte(9), find.subject());
             case Found found ->
-                Fields.putList(
+                PrefixFieldCodec.putList(
                         out.putByte(1).putText(found.cache()),
                         found.coverages(),
-                        each -> Fields.putNumbers(
-                                Fields.putLayers(out, each.layers()).putVarint(each.positions()), each.snapshots()));
-            case Lend lend -> Fields.putLayers(Fields.putSubject(out.putByte(2), lend.subject()), lend.layers());
+                        each -> PrefixFieldCodec.putNumbers(
+                                PrefixFieldCodec.putLayers(out, each.layers()).putVarint(each.positions()), each.snapshots()));
+            case Lend lend -> PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(2), lend.subject()), lend.layers());
             case Lent lent -> put(out.putByte(3), lent.loan());
             case Restore restore ->
-                Fields.putList(
-                        Fields.putPlace(Fields.putSubject(out.putByte(4), restore.subject()), restore.place()),
+                PrefixFieldCodec.putList(
+                        PrefixFieldCodec.putPlace(PrefixFieldCodec.putSubject(out.putByte(4), restore.subject()), restore.place()),
                         restore.loans(),
                         loan -> put(out, loan));
-            case Keep keep -> Fields.putPlace(Fields.putSubject(out.putByte(5), keep.subject()), keep.place());
-            case Lacks lacks -> Fields.putLayers(Fields.putSubject(out.putByte(10), lacks.subject()), lacks.layers());
+            case Keep keep -> PrefixFieldCodec.putPlace(PrefixFieldCodec.putSubject(out.putByte(5), keep.subject()), keep.place());
+            case Lacks lacks -> PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(10), lacks.subject()), lacks.layers());
             case Held held -> out.putByte(11).putVarint(held.positions());
             case LendRest rest ->
-                Fields.putLayers(Fields.putSubject(out.putByte(12), rest.subject()), rest.layers())
+                PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(12), rest.subject()), rest.layers())
                         .putVarint(rest.from());
             case Mirror mirror ->
                 put(
-                        Fields.putLayers(Fields.putSubject(out.putByte(13), mirror.subject()), mirror.layers()),
+                        PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(13), mirror.subject()), mirror.layers()),
                         mirror.loan());
             case Done _ -> out.putByte(6);
             case Purge purge -> out.putByte(8).putHash(purge.model());
@@ -125,49 +125,49 @@ public sealed interface PrefixMessage {
         if (!(frame instanceof Frame.Prefix(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message about prefixes");
         }
-        return Fields.readWhole(message, "a message about prefixes", in -> switch ((int)
+        return PrefixFieldCodec.readWhole(message, "a message about prefixes", in -> switch ((int)
                 in.readVarint("message", 0, 13)) {
-            case 0 -> new Find(Fields.readSubject(in));
+            case 0 -> new Find(PrefixFieldCodec.readSubject(in));
             case 1 ->
                 new Found(
-                        Fields.readText(in, "cache type"),
-                        Fields.readList(
+                        PrefixFieldCodec.readText(in, "cache type"),
+                        PrefixFieldCodec.readList(
                                 in,
                                 "files",
                                 MAX_COVERAGES,
                                 () -> new Coverage(
-                                        Fields.readLayers(in),
-                                        Fields.readNumber(in, "positions"),
-                                        Fields.readNumbers(in, "snapshots", PrefixHeader.MAX_SNAPSHOTS))));
-            case 2 -> new Lend(Fields.readSubject(in), Fields.readLayers(in));
+                                        PrefixFieldCodec.readLayers(in),
+                                        PrefixFieldCodec.readNumber(in, "positions"),
+                                        PrefixFieldCodec.readNumbers(in, "snapshots", PrefixHeader.MAX_SNAPSHOTS))));
+            case 2 -> new Lend(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readLayers(in));
             case 3 -> new Lent(loan(in));
             case 4 ->
                 new Restore(
-                        Fields.readSubject(in),
-                        Fields.readPlace(in),
-                        Fields.readList(in, "loans", MAX_LOANS, () -> loan(in)));
-            case 5 -> new Keep(Fields.readSubject(in), Fields.readPlace(in));
+                        PrefixFieldCodec.readSubject(in),
+                        PrefixFieldCodec.readPlace(in),
+                        PrefixFieldCodec.readList(in, "loans", MAX_LOANS, () -> loan(in)));
+            case 5 -> new Keep(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readPlace(in));
             case 6 -> new Done();
             case 7 -> new Return(in.readHash("pieces root"));
-            case 9 -> new FindMade(Fields.readSubject(in));
-            case 10 -> new Lacks(Fields.readSubject(in), Fields.readLayers(in));
-            case 11 -> new Held(Fields.readNumber(in, "positions"));
-            case 12 -> new LendRest(Fields.readSubject(in), Fields.readLayers(in), Fields.readNumber(in, "from"));
-            case 13 -> new Mirror(Fields.readSubject(in), Fields.readLayers(in), loan(in));
+            case 9 -> new FindMade(PrefixFieldCodec.readSubject(in));
+            case 10 -> new Lacks(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readLayers(in));
+            case 11 -> new Held(PrefixFieldCodec.readNumber(in, "positions"));
+            case 12 -> new LendRest(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readLayers(in), PrefixFieldCodec.readNumber(in, "from"));
+            case 13 -> new Mirror(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readLayers(in), loan(in));
             default -> new Purge(in.readHash("model"));
         });
     }
 
     private static void put(ByteWriter out, Loan loan) {
         out.putHash(loan.lender().hash()).putHash(loan.piecesRoot()).putVarint(loan.size());
-        Fields.putAddresses(out, loan.addresses());
+        PrefixFieldCodec.putAddresses(out, loan.addresses());
     }
 
     private static Loan loan(ByteCursor in) {
         return new Loan(
                 new NodeId(in.readHash("lender")),
                 in.readHash("pieces root"),
-                Fields.readSize(in, "size"),
-                Fields.readAddresses(in));
+                PrefixFieldCodec.readSize(in, "size"),
+                PrefixFieldCodec.readAddresses(in));
     }
 }

@@ -4,7 +4,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
-import shoal.codec.internal.prefix.Fields;
+import shoal.codec.internal.prefix.PrefixFieldCodec;
 
 /**
  * Everything beside the tokens that decides the bits of keys, values and states.
@@ -15,8 +15,8 @@ import shoal.codec.internal.prefix.Fields;
  */
 public record StateKind(Hash256 model, String order, String cache) {
     public StateKind {
-        Bounds.requireText("order", order, Fields.MAX_TEXT_BYTES);
-        Bounds.requireText("cache type", cache, Fields.MAX_TEXT_BYTES);
+        Bounds.requireText("order", order, PrefixFieldCodec.MAX_TEXT_BYTES);
+        Bounds.requireText("cache type", cache, PrefixFieldCodec.MAX_TEXT_BYTES);
     }
 
     ByteWriter write(ByteWriter out) {
@@ -24,6 +24,6 @@ public record StateKind(Hash256 model, String order, String cache) {
     }
 
     static StateKind read(ByteCursor in) {
-        return new StateKind(in.readHash("model"), Fields.readText(in, "order"), Fields.readText(in, "cache type"));
+        return new StateKind(in.readHash("model"), PrefixFieldCodec.readText(in, "order"), PrefixFieldCodec.readText(in, "cache type"));
     }
 }

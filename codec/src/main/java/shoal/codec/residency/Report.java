@@ -19,7 +19,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
-import shoal.codec.internal.residency.SwarmSummary;
+import shoal.codec.internal.residency.ClusterSummary;
 import shoal.codec.wire.Frame;
 
 /**
@@ -54,12 +54,12 @@ public record Report(
     }
 
     public Frame.Residency toFrame() {
-        return toFrame(SwarmSummary.NONE);
+        return toFrame(ClusterSummary.NONE);
     }
 
     /** @hidden */
     @Internal
-    public Frame.Residency toFrame(SwarmSummary summary) {
+    public Frame.Residency toFrame(ClusterSummary summary) {
         var out = new ByteWriter()
                 .putLong(boot)
                 .putVarint(serial)
@@ -106,7 +106,7 @@ public record Report(
             each.getValue().write(out.putText(each.getKey()));
             out.putVarint(each.getValue().gpuBytes());
         });
-        if (!summary.equals(SwarmSummary.NONE)) {
+        if (!summary.equals(ClusterSummary.NONE)) {
             summary.write(out);
         }
         return new Frame.Residency(out.asBuffer());
@@ -128,15 +128,15 @@ public record Report(
     }
 
     /**
-     * The summary that follows a report, or {@link SwarmSummary#NONE}.
+     * The summary that follows a report, or {@link ClusterSummary#NONE}.
      *
      * @hidden
      */
     @Internal
-    public static SwarmSummary summaryOf(Frame.Residency frame) {
+    public static ClusterSummary summaryOf(Frame.Residency frame) {
         var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
         decoder.withWords(decoder.report());
-        return decoder.in.remaining() == 0 ? SwarmSummary.NONE : SwarmSummary.read(decoder.in);
+        return decoder.in.remaining() == 0 ? ClusterSummary.NONE : ClusterSummary.read(decoder.in);
     }
 
     /** Whether requests of that machine's clients run or wait. */

@@ -17,15 +17,15 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.member.ControlPlane;
-import shoal.codec.internal.residency.ServingNodes;
-import shoal.codec.internal.residency.SwarmSummary;
+import shoal.codec.internal.residency.ModelServingNodes;
+import shoal.codec.internal.residency.ClusterSummary;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.Supply;
 
 /**
  * Keeps one process's {@link SwarmPicture}, and takes its part in loading on demand. Machines exchange {@link Report}s. The first coordinator of the roster that answers
- * is the {@link Steward}, and the others copy its plan. A model is loaded while coordinators run for it, on the machines of the
+ * is the {@link ModelLoadController}, and the others copy its plan. A model is loaded while coordinators run for it, on the machines of the
  * {@link ControlPlane}.
  *
  * <p>Nothing is stored and nothing is elected. Each side of a partition has a steward. When they meet, the earlier one first takes over the
@@ -49,11 +49,11 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private final long boot;
     private long memoryBytes;
     private final List<ResidencyEffect> effects = new ArrayList<>();
-    private final Neighbours neighbours;
-    private final LastUses uses = new LastUses();
-    private final Steward steward;
-    private final Admissions admissions;
-    private final OwnRunners runners;
+    private final PeerLiveness neighbours;
+    private final ModelKeepAlive uses = new ModelKeepAlive();
+    private final ModelLoadController steward;
+    private final RequestAdmission admissions;
+    private final CoordinatorReconciler runners;
 
     private final Map<NodeId, List<CoordinatorCard>> polled = new LinkedHashMap<>();
     private final Deque<Long> looks = new ArrayDeque<>();
@@ -72,7 +72,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private long serial;
     private long beatNanos = Long.MAX_VALUE;
     private long searchNanos;
-    private SwarmSummary summary = SwarmSummary.NONE;
+    private ClusterSummary summary = ClusterSummary.NONE;
     private long summaryNanos;
 
     /** @param boot a random number other than 0 */
@@ -80,10 +80,10 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         this.self = self;
         this.boot = boot;
         this.memoryBytes = memoryBytes;
-        neighbours = new Neighbours(self);
-        steward = new Steward(self, boot, uses);
-        admissions = new Admissions(self, uses, effects::add);
-        runners = new OwnRunners(self, effects::add);
+        neighbours = new PeerLiveness(self);
+        steward = new ModelLoadController(self, boot, uses);
+        admissions = new RequestAdmission(self, uses, effects::add);
+        runners = new CoordinatorReconciler(self, effects::add);
     }
 
     /** Refuses the requests whose files cannot come. The driver must then answer {@link ResidencyEffect.AskSupply}. */
@@ -104,14 +104,14 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
      * @hidden
      */
     @Internal
-    public SwarmSummary summary(long nowNanos) {
+    public ClusterSummary summary(long nowNanos) {
         if (!neighbours.areMany() || !neighbours.isController(self)) {
-            return SwarmSummary.NONE;
+            return ClusterSummary.NONE;
         }
-        SwarmReports swarm = reports(nowNanos);
-        var loads = new HashMap<Long, SwarmSummary.Use>();
+        ClusterReports swarm = reports(nowNanos);
+        var loads = new HashMap<Long, ClusterSummary.Use>();
         plan.values().forEach(load -> loads.put(load.number(), use(load, swarm, nowNanos)));
-        return new SwarmSummary(neighbours.summary(), loads);
+        return new ClusterSummary(neighbours.summary(), loads);
     }
 
     /**
@@ -120,21 +120,21 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
      * @hidden
      */
     @Internal
-    public void hear(NodeId from, SwarmSummary told, long nowNanos) {
-        if (!neighbours.watchesAll() && neighbours.isController(from) && !told.equals(SwarmSummary.NONE)) {
+    public void hear(NodeId from, ClusterSummary told, long nowNanos) {
+        if (!neighbours.watchesAll() && neighbours.isController(from) && !told.equals(ClusterSummary.NONE)) {
             neighbours.hear(told, nowNanos);
             summary = told;
             summaryNanos = nowNanos;
         }
     }
 
-    private SwarmSummary.Use use(Load load, SwarmReports swarm, long nowNanos) {
+    private ClusterSummary.Use use(Load load, ClusterReports swarm, long nowNanos) {
         if (nowNanos - summaryNanos < FRESH_NANOS
-                && summary.loads().get(load.number()) instanceof SwarmSummary.Use told) {
+                && summary.loads().get(load.number()) instanceof ClusterSummary.Use told) {
             return told;
         }
         long expiry = load.leaving() ? nowNanos : uses.expiryNanos(load.file(), swarm);
-        return new SwarmSummary.Use(
+        return new ClusterSummary.Use(
                 swarm.running(load.file()), expiry == Long.MAX_VALUE ? -1 : Math.max(0, expiry - nowNanos) / 1_000_000);
     }
 
@@ -181,7 +181,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
 
     /** The most recently used model comes first. */
     public List<ModelState> states(long nowNanos) {
-        SwarmReports swarm = reports(nowNanos);
+        ClusterReports swarm = reports(nowNanos);
         return Stream.concat(plan.keySet().stream(), models.keySet().stream().filter(swarm::isAwaited))
                 .distinct()
                 .sorted(Comparator.comparingLong(uses::usedNanos).reversed())
@@ -189,15 +189,15 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 .toList();
     }
 
-    private ModelState state(String file, SwarmReports swarm, long nowNanos) {
+    private ModelState state(String file, ClusterReports swarm, long nowNanos) {
         String reason = admissions.reason(file, plan, swarm);
         if (!(plan.get(file) instanceof Load load)) {
             return new ModelState(file, ModelState.Phase.WAITING, reason, null, 0, List.of(), List.of());
         }
         ModelState.Phase phase = load.leaving()
                 ? ModelState.Phase.LEAVING
-                : Admissions.isServed(load, swarm) ? ModelState.Phase.LOADED : ModelState.Phase.LOADING;
-        SwarmSummary.Use use = use(load, swarm, nowNanos);
+                : RequestAdmission.isServed(load, swarm) ? ModelState.Phase.LOADED : ModelState.Phase.LOADING;
+        ClusterSummary.Use use = use(load, swarm, nowNanos);
         return new ModelState(
                 file,
                 phase,
@@ -209,7 +209,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                         .distinct()
                         .toList(),
                 swarm.runners(load).values().stream()
-                        .flatMap(runner -> ServingNodes.of(runner).replicas().stream())
+                        .flatMap(runner -> ModelServingNodes.of(runner).replicas().stream())
                         .distinct()
                         .toList(),
                 swarm.foremost(load).state() == Runner.State.LOADING);
@@ -230,7 +230,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         for (int step = 0; step < MAX_STEPS && advance(nowNanos); step++) {
             changed = true;
         }
-        SwarmReports swarm = reports(nowNanos);
+        ClusterReports swarm = reports(nowNanos);
         admissions.explain(plan, swarm);
         busy = plan.keySet().stream().filter(swarm::isBusy).toList();
         if (!kept.equals(plan.keySet())) {
@@ -253,7 +253,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     /** Each part reads the report that the one before has changed. */
     private boolean advance(long nowNanos) {
         neighbours.review(runners.any());
-        SwarmReports swarm = reports(nowNanos);
+        ClusterReports swarm = reports(nowNanos);
         return decide(swarm, nowNanos)
                 || runners.follow(plan, swarm, neighbours.isController(self))
                 || admissions.review(plan, swarm, isOrphan, nowNanos);
@@ -364,14 +364,14 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         });
     }
 
-    private SwarmReports reports(long nowNanos) {
-        Map<NodeId, SwarmReports.Dated> reports = neighbours.reports();
-        reports.put(self, new SwarmReports.Dated(report(nowNanos), nowNanos));
-        return new SwarmReports(models, reports, coordinators);
+    private ClusterReports reports(long nowNanos) {
+        Map<NodeId, ClusterReports.Dated> reports = neighbours.reports();
+        reports.put(self, new ClusterReports.Dated(report(nowNanos), nowNanos));
+        return new ClusterReports(models, reports, coordinators);
     }
 
     /** Makes or copies the plan, and returns whether that or its author has changed. */
-    private boolean decide(SwarmReports swarm, long nowNanos) {
+    private boolean decide(ClusterReports swarm, long nowNanos) {
         NodeId first = coordinators.stream()
                 .filter(id -> !neighbours.makesNoReports(id))
                 .findFirst()
@@ -381,7 +381,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             return adopt(boot, withForeignLoads(swarm), nowNanos)
                     || adopt(boot, steward.review(plan, swarm, nowNanos), nowNanos);
         }
-        if (first == null || !(swarm.reports().get(first) instanceof SwarmReports.Dated(Report report, long _))) {
+        if (first == null || !(swarm.reports().get(first) instanceof ClusterReports.Dated(Report report, long _))) {
             return false;
         }
         isOrphan = report.steward() != report.boot();
@@ -398,10 +398,10 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     }
 
     /** Also takes back a load that was ended while a machine with running answers was out of reach. */
-    private Map<String, Load> withForeignLoads(SwarmReports swarm) {
+    private Map<String, Load> withForeignLoads(ClusterReports swarm) {
         var all = new LinkedHashMap<>(plan);
         for (NodeId id : coordinators) {
-            if (swarm.reports().get(id) instanceof SwarmReports.Dated(Report report, long _)) {
+            if (swarm.reports().get(id) instanceof ClusterReports.Dated(Report report, long _)) {
                 report.plan().stream()
                         .filter(load -> !all.containsKey(load.file()))
                         .filter(load -> report.steward() != boot || swarm.isBusy(load.file()))
@@ -432,7 +432,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         return true;
     }
 
-    private void tell(boolean changed, SwarmReports swarm, long nowNanos) {
+    private void tell(boolean changed, ClusterReports swarm, long nowNanos) {
         boolean waits = models.keySet().stream().anyMatch(swarm::isAwaited);
         boolean beats = nowNanos >= beatNanos;
         boolean isChanging = waits || plan.values().stream().anyMatch(Load::leaving);
@@ -443,7 +443,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             neighbours.search();
         }
         if (changed) {
-            summary = SwarmSummary.NONE;
+            summary = ClusterSummary.NONE;
         }
         if (changed || searches || beats && !neighbours.areMany()) {
             neighbours.tellAll();

@@ -54,10 +54,10 @@ final class AuditTrail {
     private final RequestState row;
     private final EngineSettings settings;
     private final Surroundings world;
-    private final Stages stages;
+    private final ActivePipeline stages;
     private final Course course;
     private final Consumer<EngineEffect> out;
-    private final Nested<Checkpoints.Input, Checkpoints.Effect> checkpoints;
+    private final NestedStateMachine<Checkpoints.Input, Checkpoints.Effect> checkpoints;
 
     /** The client's tokens that are taken as they are. */
     private final List<ChosenToken> given;
@@ -86,7 +86,7 @@ final class AuditTrail {
             boolean repeatable,
             EngineSettings settings,
             Surroundings world,
-            Stages stages,
+            ActivePipeline stages,
             Course course,
             Consumer<EngineEffect> out) {
         this.number = number;
@@ -107,7 +107,7 @@ final class AuditTrail {
         machine.resume(had.subList(given.size(), had.size()).stream()
                 .map(ChosenToken::id)
                 .toList());
-        checkpoints = new Nested<>(machine, () -> 0, this::carryOut);
+        checkpoints = new NestedStateMachine<>(machine, () -> 0, this::carryOut);
     }
 
     /** The tokens after which the next session begins. */

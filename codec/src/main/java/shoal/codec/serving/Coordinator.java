@@ -81,8 +81,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private final Journal journal = new Journal();
     private final Succession succession;
     private final Upkeep upkeep;
-    private final Nested<Succession.Input, Succession.Effect> election;
-    private final Nested<UpkeepInput, UpkeepEffect> placement;
+    private final NestedStateMachine<Succession.Input, Succession.Effect> election;
+    private final NestedStateMachine<UpkeepInput, UpkeepEffect> placement;
     private final List<CoordinatorEffect> effects = new ArrayList<>();
 
     /** All nodes that are there, whomever they back. */
@@ -97,8 +97,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private final Map<Epoch, Pipeline> pipelines = new HashMap<>();
 
     private @Nullable Engine engine;
-    private @Nullable Nested<EngineInput, EngineEffect> requests;
-    private @Nullable Trial trial;
+    private @Nullable NestedStateMachine<EngineInput, EngineEffect> requests;
+    private @Nullable PipelineCanary canary;
     private @Nullable NodeId followed;
     private Frame.@Nullable JournalPlaced inherited;
 
@@ -132,8 +132,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         succession = new Succession(world.self().id());
         upkeep = new Upkeep(settings.placement(), this::requestCount, this::readsLongPrompt);
         upkeep.placeFor(() -> engine == null ? 0 : engine.demand());
-        election = new Nested<>(succession, () -> nowNanos, this::carryOut);
-        placement = new Nested<>(upkeep, () -> nowNanos, this::carryOut);
+        election = new NestedStateMachine<>(succession, () -> nowNanos, this::carryOut);
+        placement = new NestedStateMachine<>(upkeep, () -> nowNanos, this::carryOut);
     }
 
     public Duty duty(long now) {
@@ -314,8 +314,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                             && joined.engine() == engine.number()) {
                         placement.feed(new UpkeepInput.Offered(joined.epoch(), engine.contextLength()));
                     }
-                } else if (trial != null && addressed.engine() == trial.number()) {
-                    trial.feed(addressed);
+                } else if (canary != null && addressed.engine() == canary.number()) {
+                    canary.feed(addressed);
                 }
             }
             case EngineInput.Submit(Request request)
@@ -331,8 +331,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             case EngineInput.FollowerCame(NodeId follower)
             when engine == null -> effects.add(new EngineEffect.DropFollower(follower));
             case EngineInput.Disconnected gone -> {
-                if (trial != null) {
-                    trial.feed(gone);
+                if (canary != null) {
+                    canary.feed(gone);
                 }
                 tellEngine(gone);
             }
@@ -373,7 +373,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 Math.min(election.deadlineNanos(), placement.deadlineNanos()),
                 Math.min(
                         requests == null ? Long.MAX_VALUE : requests.deadlineNanos(),
-                        trial == null ? Long.MAX_VALUE : trial.deadlineNanos()));
+                        canary == null ? Long.MAX_VALUE : canary.deadlineNanos()));
     }
 
     private void tick() {
@@ -384,8 +384,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         if (requests != null) {
             requests.tickIfDue(new EngineInput.Tick());
         }
-        if (trial != null) {
-            trial.tick();
+        if (canary != null) {
+            canary.tick();
         }
     }
 
@@ -443,7 +443,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         var begun = new Engine(world.nextId(), settings.engine(), world, journal, succession::term, nowNanos);
         engine = begun;
         begun.replicas().useOnly(node -> usable.contains(node) && !leaving.contains(node), upkeep::keeps);
-        requests = new Nested<>(begun, () -> nowNanos, this::carryOut);
+        requests = new NestedStateMachine<>(begun, () -> nowNanos, this::carryOut);
     }
 
     /** All nodes have said whom they back, so the first placement is not made with only some of them. */
@@ -595,7 +595,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             case UpkeepEffect.Try(Way route, Duration patience) ->
                 withPipeline(route, pipeline -> {
                     closeTrial();
-                    var begun = new Trial(
+                    var begun = new PipelineCanary(
                             pipeline,
                             patience,
                             isWarm ? null : settings.warmUp(),
@@ -605,7 +605,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                             () -> nowNanos,
                             this::carryOut,
                             placement::feed);
-                    trial = begun;
+                    canary = begun;
                     begun.begin();
                 });
             case UpkeepEffect.TryWithAnswers(Way route) ->
@@ -650,15 +650,15 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     private void closeTrial() {
         warms = false;
-        if (trial != null) {
+        if (canary != null) {
 
-            trial.close();
-            trial = null;
+            canary.close();
+            canary = null;
         }
     }
 
     private void use(UpkeepEffect.Use use) {
-        warms = trial != null && trial.warmsUp(use.way().epoch());
+        warms = canary != null && canary.warmsUp(use.way().epoch());
         isWarm = true;
         if (!warms) {
             closeTrial();

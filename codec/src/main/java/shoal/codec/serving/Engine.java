@@ -23,11 +23,11 @@ import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.internal.pipeline.SchedulerCounters;
-import shoal.codec.internal.prefix.KvPlanner;
-import shoal.codec.internal.serving.EffectMover;
+import shoal.codec.internal.prefix.KvTransferPlanner;
+import shoal.codec.internal.serving.LegacyKvMover;
 import shoal.codec.internal.serving.KvMover;
-import shoal.codec.internal.serving.KvNetwork;
-import shoal.codec.internal.serving.KvTransfers;
+import shoal.codec.internal.serving.KvTransport;
+import shoal.codec.internal.serving.KvTransferScheduler;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
@@ -50,10 +50,10 @@ import shoal.codec.wire.SamplingState;
  * </pre>
  *
  * <p>A request skips the statuses of features that it does not use, and may fail in any. Each token takes the same path: the
- * {@link Scheduler} has it sampled, its {@link AuditTrail} releases it, {@link Replication} holds it until the standbys have it, and
+ * {@link Scheduler} has it sampled, its {@link AuditTrail} releases it, {@link JournalReplicator} holds it until the standbys have it, and
  * then it is told. Those parts decide by themselves; the engine joins them, and is the only place where a request ends.
  *
- * <p>The {@link Dispatcher} gives each request to one of the {@link ReplicaSet}'s pipelines.
+ * <p>The {@link ReplicaDispatcher} gives each request to one of the {@link ReplicaSet}'s pipelines.
  *
  * <p>An engine has no thread and no socket, so a coordinator makes a second one to try a pipeline while the first serves.
  */
@@ -67,13 +67,13 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private final IntSupplier term;
     private final ReplicaSet replicas;
     private final ModelReplica primary;
-    private final Dispatcher dispatcher;
+    private final ReplicaDispatcher dispatcher;
     /** The primary's. */
-    private final Stages stages;
+    private final ActivePipeline stages;
 
-    private final @Nullable Nested<EmbeddingQueue.Input, EmbeddingQueue.Effect> embedding;
+    private final @Nullable NestedStateMachine<EmbeddingQueue.Input, EmbeddingQueue.Effect> embedding;
     private final KvMover mover;
-    private final Replication replication;
+    private final JournalReplicator replicator;
     private final AuditTrail.Course audited = new Audited();
     private final List<EngineEffect> effects = new ArrayList<>();
     private final Map<Long, RequestState> requests = new LinkedHashMap<>();
@@ -109,16 +109,16 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         this.nowNanos = nowNanos;
         LongSupplier clock = () -> this.nowNanos;
         EmbeddingQueue.Settings embeds = settings.embedding();
-        embedding = embeds == null ? null : new Nested<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
-        mover = world.openKvNetwork() instanceof KvNetwork network
-                ? new KvTransfers(network, settings, world, effects::add, clock)
-                : new EffectMover(effects::add, clock);
+        embedding = embeds == null ? null : new NestedStateMachine<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
+        mover = world.openKvNetwork() instanceof KvTransport network
+                ? new KvTransferScheduler(network, settings, world, effects::add, clock)
+                : new LegacyKvMover(effects::add, clock);
         var context = new EngineContext(settings, world, term, mover, clock, effects::add);
         replicas = new ReplicaSet(number, context, new Computed(), new Placed());
         primary = replicas.primary;
         stages = primary.stages;
-        dispatcher = new Dispatcher(context, replicas);
-        replication = new Replication(
+        dispatcher = new ReplicaDispatcher(context, replicas);
+        replicator = new JournalReplicator(
                 journal,
                 clock,
                 effects::add,
@@ -366,9 +366,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             case EngineInput.AuditBegun(long session) -> with(byAudit.get(session), row -> schedule(row, session));
             case EngineInput.Checked(EngineEffect.Check check, CheckOutcome outcome) ->
                 with(byAudit.get(check.session()), row -> auditOf(row).checked(check, outcome, primary.stands()));
-            case EngineInput.FollowerCame(NodeId follower) -> replication.came(follower, term.getAsInt());
-            case EngineInput.FollowerHeard(NodeId follower, long frames) -> replication.heard(follower, frames);
-            case EngineInput.FollowerLeft(NodeId follower) -> replication.left(follower);
+            case EngineInput.FollowerCame(NodeId follower) -> replicator.came(follower, term.getAsInt());
+            case EngineInput.FollowerHeard(NodeId follower, long frames) -> replicator.heard(follower, frames);
+            case EngineInput.FollowerLeft(NodeId follower) -> replicator.left(follower);
             case EngineInput.Close(ErrorCode code, String message) -> close(code, message);
             case EngineInput.Tick() -> tick();
         }
@@ -396,7 +396,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
         return Math.min(
                 Math.min(replicas.deadlineNanos(), dispatcher.deadlineNanos()),
-                Math.min(embedding == null ? Long.MAX_VALUE : embedding.deadlineNanos(), replication.deadlineNanos()));
+                Math.min(embedding == null ? Long.MAX_VALUE : embedding.deadlineNanos(), replicator.deadlineNanos()));
     }
 
     private void tick() {
@@ -405,7 +405,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         if (embedding != null) {
             embedding.tickIfDue(new EmbeddingQueue.Input.Tick());
         }
-        replication.tick();
+        replicator.tick();
     }
 
     // ------------------------------------------------------------------------------------- a request's life
@@ -460,7 +460,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 row.released.isEmpty() || row.provenance.then(memory).exact();
         Frame.JournalBegun begun = row.request.resumable();
         if (begun != null && row.has(RequestFeature.RESUMABLE) && (repeatable || row.provenance.equals(memory))) {
-            replication.begin(row, begun);
+            replicator.begin(row, begun);
         }
         if (!hasCheckpoints(row.request)) {
             schedule(row, row.id());
@@ -493,7 +493,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
         row.started = false;
         row.keepsPrefix = row.has(RequestFeature.DISK_PREFIXES)
-                && row.request.prompt().size() > Math.max(KvPlanner.LEAST_GAIN, settings.prefixMinTokens());
+                && row.request.prompt().size() > Math.max(KvTransferPlanner.LEAST_GAIN, settings.prefixMinTokens());
         dispatcher.submit(row, session);
         accept(row);
     }
@@ -551,7 +551,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private void release(RequestState row, ChosenToken token) {
         row.released.add(token);
-        replication.tell(row, new RequestEvent.Token(row.released.size() - 1, token, row.provenance));
+        replicator.tell(row, new RequestEvent.Token(row.released.size() - 1, token, row.provenance));
     }
 
     private void enough(RequestState row, int tokens) {
@@ -566,7 +566,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         row.status = Status.REPLICATING;
         dispatcher.remove(row);
         endAudit(row);
-        replication.tell(row, new RequestEvent.Finished(reason, row.through, row.provenance, row.recoveries, receipt));
+        replicator.tell(row, new RequestEvent.Finished(reason, row.through, row.provenance, row.recoveries, receipt));
     }
 
     /** Also a request that has finished fails while its last events wait for the standbys. */
@@ -588,7 +588,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         if (event instanceof RequestEvent.End) {
             row.status = Status.DONE;
             requests.remove(row.id());
-            replication.ended(
+            replicator.ended(
                     row,
                     !(event instanceof RequestEvent.Failed failed) || closed || failed.code() == ErrorCode.CANCELLED);
         }
@@ -658,7 +658,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         primary.feed(new Scheduler.Input.Advanced());
         if (!primary.stands()) {
             tellEmbedding(new EmbeddingQueue.Input.Advanced());
-            replication.keepAll();
+            replicator.keepAll();
         }
     }
 
@@ -693,7 +693,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
         @Override
         public void reviewed() {
-            replication.placed(stages.pipeline(), primary.memory());
+            replicator.placed(stages.pipeline(), primary.memory());
         }
 
         @Override
@@ -743,7 +743,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
             fail(row, code, message);
         }
-        replication.close();
+        replicator.close();
     }
 
     // -------------------------------------------------------------------------------------------- the parts

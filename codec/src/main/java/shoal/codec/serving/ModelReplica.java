@@ -72,17 +72,17 @@ final class ModelReplica {
     /** Names the pipeline in frames. */
     final long number;
 
-    final Stages stages;
+    final ActivePipeline stages;
     final Scheduler scheduler;
-    final KvCache cache;
-    final SharedPrefill sharing;
+    final ExternalKvCache cache;
+    final ParallelPrefill sharing;
 
     private final EngineContext context;
     private final Surroundings world;
     private final ReplicaSet set;
     private final Requests requests;
     private final Owner owner;
-    private final Nested<Scheduler.Input, Scheduler.Effect> scheduling;
+    private final NestedStateMachine<Scheduler.Input, Scheduler.Effect> scheduling;
     private final SequencedMap<Long, RequestState> bySession = new LinkedHashMap<>();
     private Provenance memory = Provenance.NONE;
     private Pace pace = new Pace();
@@ -104,18 +104,18 @@ final class ModelReplica {
         this.owner = owner;
         world = context.world();
         usedNanos = context.nowNanos();
-        stages = new Stages(number, context.settings(), world, context.term(), context.out());
+        stages = new ActivePipeline(number, context.settings(), world, context.term(), context.out());
         scheduler = new Scheduler(number, context.settings().scheduling(), Drafting.NONE)
                 .draftingFrom(world::lookUp, world::hasDraftModel)
                 .knowingUsers(Users::who, Users::scope)
                 .reportingCacheHits();
         scheduler.withPaging(() -> pagesExperts);
         scheduler.growingChunks(() -> pagesExperts || world.usesDevices(stages.pipeline()));
-        scheduling = new Nested<>(scheduler, context.clock(), this::carryOut);
+        scheduling = new NestedStateMachine<>(scheduler, context.clock(), this::carryOut);
         var host = new CacheHost();
-        cache = new KvCache(number, stages, scheduler, context.mover(), bySession, context.clock(), host);
+        cache = new ExternalKvCache(number, stages, scheduler, context.mover(), bySession, context.clock(), host);
         sharing =
-                new SharedPrefill(number, stages, scheduler, context, host::schedule, node -> set.mayRead(node, this));
+                new ParallelPrefill(number, stages, scheduler, context, host::schedule, node -> set.mayRead(node, this));
     }
 
     boolean owns(long pipeline) {
@@ -262,7 +262,7 @@ final class ModelReplica {
         }
     }
 
-    private final class CacheHost implements KvCache.Host {
+    private final class CacheHost implements ExternalKvCache.Host {
         /** Nothing checks what inexact helpers compute, so that stays in memory. */
         @Override
         public @Nullable String order() {

@@ -22,7 +22,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.pipeline.PipelineSpeed;
 import shoal.codec.internal.pipeline.SchedulerCounters;
-import shoal.codec.internal.serving.KvTransfers;
+import shoal.codec.internal.serving.KvTransferScheduler;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Way;
 import shoal.codec.prefix.PageHashes;
@@ -88,7 +88,7 @@ final class ReplicaSet {
             List<NodeId> both = Stream.concat(primary.stages.pipeline().nodes().stream(), pipeline.nodes().stream())
                     .sorted()
                     .toList();
-            ((KvTransfers) context.mover()).compareCaches(both, primary.stages.order(), areAlike -> {
+            ((KvTransferScheduler) context.mover()).compareCaches(both, primary.stages.order(), areAlike -> {
                 hasNews = true;
                 isChecked = areAlike;
                 if (areAlike) {
@@ -329,7 +329,7 @@ final class ReplicaSet {
 
     private void survey(int wanted) {
         Pipeline placed = primary.stages.pipeline();
-        var routes = new ReplicaRoutes(
+        var routes = new ReplicaPlanner(
                 context.world().holders(placed).holders(),
                 placed.hops().getLast().shard().layers().last() + 1);
         barred.values().removeIf(until -> context.nowNanos() >= until);

@@ -69,7 +69,7 @@ final class RequestState {
     /**
      * What the disks were last asked to keep. Only the directory knows what they have.
      *
-     * @param layout {@link Stages#layout} if that was the whole prompt, and otherwise 0
+     * @param layout {@link ActivePipeline#layout} if that was the whole prompt, and otherwise 0
      */
     record Keep(int positions, long nanos, int layout) {}
 
@@ -81,7 +81,7 @@ final class RequestState {
     /** Whether the stages may hold pages of it before its first micro-batch. */
     boolean wasRestored;
 
-    final PromptPace pace = new PromptPace();
+    final PrefillTimeEstimator pace = new PrefillTimeEstimator();
 
     @Nullable String journalId;
 

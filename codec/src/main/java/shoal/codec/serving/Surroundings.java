@@ -7,7 +7,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.draft.Proposal;
 import shoal.codec.internal.Internal;
-import shoal.codec.internal.serving.KvNetwork;
+import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.pipeline.Way;
 import shoal.codec.wire.ActivationType;
 
@@ -84,7 +84,7 @@ public interface Surroundings {
      * @hidden
      */
     @Internal
-    default @Nullable KvNetwork openKvNetwork() {
+    default @Nullable KvTransport openKvNetwork() {
         return null;
     }
 

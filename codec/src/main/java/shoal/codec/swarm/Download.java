@@ -180,7 +180,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         /**
          * Replaces the download's place among the swarm's work, which is {@link Precedence#FIRST} at the start.
          *
-         * @param paceable the sources that a {@link Pacer} suits: across a network, and content with small requests
+         * @param paceable the sources that a {@link RequestPacer} suits: across a network, and content with small requests
          */
         record Ranked(Precedence precedence, Set<PeerKey> paceable) implements Input {}
 
@@ -285,7 +285,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         long heldBackBytes; // A part of owedBytes.
         final List<Timed> timed = new ArrayList<>();
 
-        @Nullable Pacer pacer;
+        @Nullable RequestPacer pacer;
 
         final RateLimit limit;
 
@@ -664,7 +664,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     }
 
     private static void time(Peer peer, long nowNanos) {
-        if (peer.pacer instanceof Pacer pacer) {
+        if (peer.pacer instanceof RequestPacer pacer) {
             peer.timed.removeIf(request -> {
                 boolean isAnswered = request.last.missing.previousSetBit(request.endBlock - 1) < 0;
                 if (isAnswered) {
@@ -1049,9 +1049,9 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                 continue;
             }
             if (peer.pacer == null) {
-                peer.pacer = new Pacer(nowNanos);
+                peer.pacer = new RequestPacer(nowNanos);
             }
-            Pacer pacer = peer.pacer;
+            RequestPacer pacer = peer.pacer;
             long inFlight = peer.owedBytes - peer.heldBackBytes;
             if (pacer.freeAtNanos(inFlight) > nowNanos) {
                 return;

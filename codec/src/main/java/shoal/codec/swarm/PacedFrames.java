@@ -10,7 +10,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
 
 /**
- * Sends frames in slices, spaced by a {@link Pacer}, so that a frame of megabytes forms no queue on the way. The receiver confirms each
+ * Sends frames in slices, spaced by a {@link RequestPacer}, so that a frame of megabytes forms no queue on the way. The receiver confirms each
  * slice.
  */
 public final class PacedFrames implements Machine<PacedFrames.Input, PacedFrames.Effect> {
@@ -36,11 +36,11 @@ public final class PacedFrames implements Machine<PacedFrames.Input, PacedFrames
 
     private final ArrayDeque<ByteBuffer> waiting = new ArrayDeque<>();
     private final ArrayDeque<Sent> inFlight = new ArrayDeque<>();
-    private final Pacer pacer;
+    private final RequestPacer pacer;
     private long bytesInFlight;
 
     public PacedFrames(long nowNanos) {
-        pacer = new Pacer(nowNanos);
+        pacer = new RequestPacer(nowNanos);
     }
 
     @Override

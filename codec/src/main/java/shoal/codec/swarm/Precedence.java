@@ -25,7 +25,7 @@ public record Precedence(Urgency own, Set<Urgency> underWay) {
     enum Pace {
         /** As fast as the network allows. */
         FULL,
-        /** As fast as the network allows without a queue; see {@link Pacer}. */
+        /** As fast as the network allows without a queue; see {@link RequestPacer}. */
         GENTLE,
         /** No further piece is begun. */
         HELD

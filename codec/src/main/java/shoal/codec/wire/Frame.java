@@ -349,7 +349,7 @@ public sealed interface Frame {
 
     private static List<Integer> roundedTimes(List<Integer> busyMicros) {
         requireRange("busy times", busyMicros.size(), 0, GenerationStarted.MAX_STAGES);
-        return busyMicros.stream().map(BusyTime::rounded).toList();
+        return busyMicros.stream().map(BusyTimeEncoding::rounded).toList();
     }
 
     /**

@@ -747,7 +747,7 @@ public final class FrameDecoder {
     private static List<Integer> readTimes(ByteCursor c, int count) {
         var times = new ArrayList<Integer>(count);
         for (int i = 0; i < count; i++) {
-            times.add(BusyTime.ofShort(c.readUnsignedShort("busy time")));
+            times.add(BusyTimeEncoding.ofShort(c.readUnsignedShort("busy time")));
         }
         return times;
     }

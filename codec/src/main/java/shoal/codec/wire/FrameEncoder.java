@@ -149,12 +149,12 @@ public final class FrameEncoder {
                 w.putShort(head.slices().size()).putShort(f.busyMicros().size());
                 w.putInt(f.hiddenSize()).putShort(f.activationType().number()).putShort(head.tokenCount());
                 head.slices().forEach(slice -> putSlice(w, slice));
-                f.busyMicros().forEach(micros -> w.putShort(BusyTime.toShort(micros)));
+                f.busyMicros().forEach(micros -> w.putShort(BusyTimeEncoding.toShort(micros)));
             }
             case Frame.TokensSampled f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.microBatch());
                 w.putVarint(f.busyMicros().size());
-                f.busyMicros().forEach(micros -> w.putShort(BusyTime.toShort(micros)));
+                f.busyMicros().forEach(micros -> w.putShort(BusyTimeEncoding.toShort(micros)));
                 w.putVarint(f.tokens().size());
                 for (Frame.SampledToken token : f.tokens()) {
                     w.putLong(token.session()).putInt(token.position()).putInt(token.token());

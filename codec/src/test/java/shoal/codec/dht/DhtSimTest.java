@@ -167,7 +167,7 @@ class DhtSimTest {
         long soon = nodes.get(6).find(key);
         world.await(nodes.get(6), soon);
         assertEquals(Set.of(dying.id), nodes.get(6).found(soon), world.simulation.toString());
-        world.simulation.runFor(Duration.ofSeconds(Republisher.LIFETIME_SECONDS + 120));
+        world.simulation.runFor(Duration.ofSeconds(ProviderRepublisher.LIFETIME_SECONDS + 120));
         long later = nodes.get(6).find(key);
         world.await(nodes.get(6), later);
         assertEquals(Set.of(), nodes.get(6).found(later), world.simulation.toString());
@@ -218,7 +218,7 @@ class DhtSimTest {
         long query = asker.find(key);
         world.simulation.runUntil(() -> asker.done.contains(query), Duration.ofMinutes(1));
         assertEquals(ids(providers), asker.found(query), world.simulation.toString());
-        assertTrue(asker.askedForProviders - before < Lookup.MAX_ASKED, world.simulation.toString());
+        assertTrue(asker.askedForProviders - before < DhtLookup.MAX_ASKED, world.simulation.toString());
     }
 
     private static SignedRecord forged(Hash256 key, NodeId signer, NodeId victim) {
@@ -365,7 +365,7 @@ class DhtSimTest {
             node.machine.feed(
                     new Dht.Received(stranger, at, 1_000_000 + i, new Frame.AddProvider(DhtWorld.pretend(record))));
         }
-        assertEquals(RecordStore.MAX_RECORDS, node.dht.recordCount());
+        assertEquals(ProviderRecordStore.MAX_RECORDS, node.dht.recordCount());
         assertTrue(node.dht.contactCount() <= 256 * KBucket.K, node.dht.contactCount() + " contacts");
         assertTrue(node.asked <= 64, node.asked + " life checks at once");
         world.simulation.runFor(Duration.ofMinutes(5));

@@ -14,7 +14,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.ServingNodes;
+import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
 
@@ -129,12 +129,12 @@ class TwoMachinesTest {
     void everyMachineKnowsTheLeadersReplicas() {
         have(model("a", 10));
         desk.ask("a");
-        for (ServingNodes nodes : List.of(
-                new ServingNodes(List.of(desk.id), List.of(laptop.id), 2),
-                new ServingNodes(List.of(desk.id, laptop.id, desk.id), List.of(), 1),
-                new ServingNodes(List.of(desk.id, laptop.id), List.of(), 3))) {
+        for (ModelServingNodes nodes : List.of(
+                new ModelServingNodes(List.of(desk.id), List.of(laptop.id), 2),
+                new ModelServingNodes(List.of(desk.id, laptop.id, desk.id), List.of(), 1),
+                new ModelServingNodes(List.of(desk.id, laptop.id), List.of(), 3))) {
             Runner leader = ready(false, nodes.toList());
-            assertEquals(nodes, ServingNodes.of(leader));
+            assertEquals(nodes, ModelServingNodes.of(leader));
             desk.machine.feed(new ResidencyInput.Ran(desk.running.get("a").run(), leader));
             pass(0.1);
             assertEquals(List.of(desk.id, laptop.id), laptop.states().getFirst().nodes());

@@ -19,7 +19,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.expert.ExpertCounts;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
@@ -292,10 +292,10 @@ class EngineTest extends PlainSurroundings {
     void theDisksAreAskedOnlyForAPromptThatCouldGainByThem() {
         place(1);
 
-        submit(1, KvPlanner.LEAST_GAIN);
+        submit(1, KvTransferPlanner.LEAST_GAIN);
         assertEquals(List.of(), all(EngineEffect.RestorePrefix.class));
         feed(new EngineInput.Abort(1, ErrorCode.CANCELLED, "its client has gone"));
-        submit(2, KvPlanner.LEAST_GAIN + 1);
+        submit(2, KvTransferPlanner.LEAST_GAIN + 1);
         assertEquals(1, all(EngineEffect.RestorePrefix.class).size());
     }
 

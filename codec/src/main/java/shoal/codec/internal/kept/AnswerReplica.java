@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
  * higher term. No majority is needed, so a partition may have two writers until they meet. The loser keeps its transcript until the
  * winner's has arrived, since the winner may die first.
  */
-public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect> {
+public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerReplicaEffect> {
     /** How long a machine is given to say what it has. */
     public static final Duration PROBE = Duration.ofSeconds(2);
 
@@ -23,7 +23,7 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
     private static final long SILENCE_NANOS = Duration.ofSeconds(3).toNanos();
 
     /** A copy that has heard its writer so recently vouches for it to machines that cannot. */
-    private static final long FRESH_NANOS = Followers.BEAT_NANOS * 3 / 2;
+    private static final long FRESH_NANOS = AnswerReplicator.BEAT_NANOS * 3 / 2;
 
     /** Shoal 0.5 sends a whole answer in no reply, and only to two standbys. After so many such replies none is expected. */
     private static final int MOST_BARE_WHOLES = 5;
@@ -32,9 +32,9 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
     private static final long NEVER = Long.MAX_VALUE;
 
     private final NodeId self;
-    private final AnswerOrigin origin;
-    private final Outbox out = new Outbox();
-    private Transcript transcript;
+    private final AnswerRequestContext origin;
+    private final AnswerEffectBuffer out = new AnswerEffectBuffer();
+    private AnswerTranscript transcript;
     private int term;
     private boolean writes;
     private boolean isStopped;
@@ -47,7 +47,7 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
     private boolean seeksStandbys;
 
     /** Null unless this machine sends the transcript. */
-    private @Nullable Followers followers;
+    private @Nullable AnswerReplicator replicator;
 
     /** A standby has connected while the end was being sent. It may have restarted since its reply. */
     private boolean sendsAgain;
@@ -58,7 +58,7 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
     /** The writer whose deltas continue this copy. */
     private @Nullable NodeId source;
 
-    private int rank = CopyMessage.COPIES;
+    private int rank = AnswerReplicationRequest.COPIES;
     private boolean isStale;
     private int bareWholes;
 
@@ -67,19 +67,19 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
 
     private final Set<Long> probes = new TreeSet<>();
 
-    /** @param question is {@link Transcript.Question#NONE} for a replica that begins with a snapshot or a stop */
-    public AnswerReplica(NodeId self, Transcript.Question question, AnswerOrigin origin) {
+    /** @param question is {@link AnswerTranscript.Question#NONE} for a replica that begins with a snapshot or a stop */
+    public AnswerReplica(NodeId self, AnswerTranscript.Question question, AnswerRequestContext origin) {
         this.self = self;
         this.origin = origin;
-        transcript = new Transcript(question);
+        transcript = new AnswerTranscript(question);
     }
 
     /** A snapshot or a stop replaces it. */
-    public Transcript transcript() {
+    public AnswerTranscript transcript() {
         return transcript;
     }
 
-    public AnswerOrigin origin() {
+    public AnswerRequestContext origin() {
         return origin;
     }
 
@@ -106,38 +106,38 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
     }
 
     @Override
-    public List<ReplicaEffect> handle(ReplicaInput input, long now) {
+    public List<AnswerReplicaEffect> handle(AnswerReplicaInput input, long now) {
         if (isDropped) {
             return List.of();
         }
         switch (input) {
-            case ReplicaInput.Begin() -> write(false, now);
-            case ReplicaInput.Wrote _, ReplicaInput.Ended _ when !writes -> {}
-            case ReplicaInput.Wrote(Transcript.Growth growth) -> {
+            case AnswerReplicaInput.Begin() -> write(false, now);
+            case AnswerReplicaInput.Wrote _, AnswerReplicaInput.Ended _ when !writes -> {}
+            case AnswerReplicaInput.Wrote(AnswerTranscript.Growth growth) -> {
                 transcript.append(growth);
                 changed(now);
             }
-            case ReplicaInput.Ended(Transcript.End end) -> {
+            case AnswerReplicaInput.Ended(AnswerTranscript.End end) -> {
                 stopWriting();
                 transcript.finish(end);
                 changed(now);
             }
-            case ReplicaInput.Stop() -> stop(now);
-            case ReplicaInput.Dropped() -> {
+            case AnswerReplicaInput.Stop() -> stop(now);
+            case AnswerReplicaInput.Dropped() -> {
                 rest();
                 isDropped = true;
-                out.add(new ReplicaEffect.HangUp());
+                out.add(new AnswerReplicaEffect.HangUp());
             }
-            case ReplicaInput.Resend() -> resend();
-            case ReplicaInput.Standbys(List<NodeId> connected) -> found(connected, now);
-            case ReplicaInput.Received(NodeId from, CopyMessage.Probe probe) ->
-                out.add(new ReplicaEffect.Respond(standing(from, probe.wantsCopy(), now)));
-            case ReplicaInput.Received(NodeId from, CopyMessage.Push push) ->
-                out.add(new ReplicaEffect.Respond(receive(from, push, now)));
-            case ReplicaInput.Replied replied -> replied(replied.call(), replied.reply(), now);
-            case ReplicaInput.Tick() when now < deadlineNanos -> {}
-            case ReplicaInput.Tick() when !isProbing -> findStandbys();
-            case ReplicaInput.Tick() -> takeOver(now);
+            case AnswerReplicaInput.Resend() -> resend();
+            case AnswerReplicaInput.Standbys(List<NodeId> connected) -> found(connected, now);
+            case AnswerReplicaInput.Received(NodeId from, AnswerReplicationRequest.Probe probe) ->
+                out.add(new AnswerReplicaEffect.Respond(standing(from, probe.wantsCopy(), now)));
+            case AnswerReplicaInput.Received(NodeId from, AnswerReplicationRequest.Push push) ->
+                out.add(new AnswerReplicaEffect.Respond(receive(from, push, now)));
+            case AnswerReplicaInput.Replied replied -> replied(replied.call(), replied.reply(), now);
+            case AnswerReplicaInput.Tick() when now < deadlineNanos -> {}
+            case AnswerReplicaInput.Tick() when !isProbing -> findStandbys();
+            case AnswerReplicaInput.Tick() -> takeOver(now);
         }
         return out.drain();
     }
@@ -148,39 +148,39 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
         isStale = false;
         source = null;
         newsNanos = now;
-        followers = new Followers(transcript, out);
-        out.add(new ReplicaEffect.StartWriting(isTakeover));
+        replicator = new AnswerReplicator(transcript, out);
+        out.add(new AnswerReplicaEffect.StartWriting(isTakeover));
         findStandbys();
     }
 
     private void takeOver(long now) {
-        term = Math.min(term + rank, CopyMessage.MAX_TERM);
+        term = Math.min(term + rank, AnswerReplicationRequest.MAX_TERM);
         write(true, now);
     }
 
     private void stop(long now) {
         rest();
         isStopped = true;
-        transcript = new Transcript(Transcript.Question.NONE);
-        transcript.finish(new Transcript.End("", false));
+        transcript = new AnswerTranscript(AnswerTranscript.Question.NONE);
+        transcript.finish(new AnswerTranscript.End("", false));
         changed(now);
     }
 
     private void resend() {
-        if (followers != null) {
+        if (replicator != null) {
             sendsAgain = true;
         } else if (transcript.isWhole()) {
-            followers = new Followers(transcript, out);
+            replicator = new AnswerReplicator(transcript, out);
             findStandbys();
         } else {
-            out.add(new ReplicaEffect.Copied());
+            out.add(new AnswerReplicaEffect.Copied());
         }
     }
 
     private void findStandbys() {
         deadlineNanos = NEVER;
         seeksStandbys = true;
-        out.add(new ReplicaEffect.FindStandbys());
+        out.add(new AnswerReplicaEffect.FindStandbys());
     }
 
     private void found(List<NodeId> connected, long now) {
@@ -192,12 +192,12 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
                 .filter(each -> !each.equals(self) && origin.admits(each))
                 .distinct()
                 .toList();
-        if (followers != null) {
+        if (replicator != null) {
             deadlineNanos = now + PUSH_NANOS;
-            if (followers.push(standbys, (place, delta) -> push(place, delta, now), now)) {
+            if (replicator.push(standbys, (place, delta) -> push(place, delta, now), now)) {
                 if (sendsAgain) {
                     sendsAgain = false;
-                    followers = new Followers(transcript, out);
+                    replicator = new AnswerReplicator(transcript, out);
                 } else {
                     rest();
                 }
@@ -206,32 +206,32 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
             takeOver(now);
         } else {
             // The silence may be this machine's own, as after its sleep, so the others are asked first.
-            standbys.forEach(each -> probes.add(out.send(each, new CopyMessage.Probe(true))));
+            standbys.forEach(each -> probes.add(out.send(each, new AnswerReplicationRequest.Probe(true))));
             isProbing = true;
             deadlineNanos = now + PROBE.toNanos();
         }
     }
 
-    private CopyMessage.Push push(int place, Transcript.Delta delta, long now) {
+    private AnswerReplicationRequest.Push push(int place, AnswerTranscript.Delta delta, long now) {
         int age = Math.clamp(Duration.ofNanos(now - newsNanos).toSeconds(), 0, Integer.MAX_VALUE);
-        return new CopyMessage.Push(place, term, age, delta, delta.isSnapshot() ? origin : null);
+        return new AnswerReplicationRequest.Push(place, term, age, delta, delta.isSnapshot() ? origin : null);
     }
 
-    private CopyReply standing(NodeId asker, boolean wantsCopy, long now) {
+    private AnswerReplicationReply standing(NodeId asker, boolean wantsCopy, long now) {
         if (isStopped) {
-            return new CopyReply.Stopped();
+            return new AnswerReplicationReply.Stopped();
         }
         if (transcript.isWhole()) {
-            return new CopyReply.Whole(
+            return new AnswerReplicationReply.Whole(
                     wantsCopy && origin.admits(asker) ? push(rank, transcript.since(null), now) : null);
         }
         boolean follows = source != null && !transcript.isOver() && now - newsNanos < FRESH_NANOS;
-        return new CopyReply.Unfinished(term, transcript.reach(), writes, follows);
+        return new AnswerReplicationReply.Unfinished(term, transcript.reach(), writes, follows);
     }
 
-    private CopyReply receive(NodeId from, CopyMessage.Push push, long now) {
-        Transcript.Delta delta = push.delta();
-        boolean isWhole = delta.end() instanceof Transcript.End end && end.isWhole();
+    private AnswerReplicationReply receive(NodeId from, AnswerReplicationRequest.Push push, long now) {
+        AnswerTranscript.Delta delta = push.delta();
+        boolean isWhole = delta.end() instanceof AnswerTranscript.End end && end.isWhole();
         if (isStopped || transcript.isWhole()) {
             return standing(from, !isWhole, now);
         }
@@ -246,15 +246,15 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
         boolean continues =
                 from.equals(source) && !transcript.isOver() && delta.from().equals(transcript.mark());
         if (!continues && !delta.isSnapshot()) {
-            return new CopyReply.Unknown();
+            return new AnswerReplicationReply.Unknown();
         }
         source = from;
         take(push, !continues, now);
-        return new CopyReply.Taken();
+        return new AnswerReplicationReply.Taken();
     }
 
     /** A copy follows the writer with the highest term, and then the lowest id. Only that writer's failure ends it, since a rival may have failed for being cut off. */
-    private boolean accepts(NodeId from, CopyMessage.Push push) {
+    private boolean accepts(NodeId from, AnswerReplicationRequest.Push push) {
         if (from.equals(source)) {
             // A writer's failure may overtake its abandoned question, which must not begin the answer again.
             return transcript.isOver() ? push.term() > term : push.term() >= term;
@@ -266,17 +266,17 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
                 && (push.term() > term || push.term() == term && (source == null || from.compareTo(source) < 0));
     }
 
-    private void take(CopyMessage.Push push, boolean replaces, long now) {
+    private void take(AnswerReplicationRequest.Push push, boolean replaces, long now) {
         rest();
         if (replaces) {
-            transcript = new Transcript(push.delta().question());
-            out.add(new ReplicaEffect.HangUp());
+            transcript = new AnswerTranscript(push.delta().question());
+            out.add(new AnswerReplicaEffect.HangUp());
         }
         transcript.append(push.delta().growth());
         term = push.term();
         rank = push.rank();
         isStale = false;
-        if (push.delta().end() instanceof Transcript.End end) {
+        if (push.delta().end() instanceof AnswerTranscript.End end) {
             transcript.finish(end);
             changed(now - Duration.ofSeconds(push.ageSeconds()).toNanos());
         } else {
@@ -285,19 +285,19 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
         }
     }
 
-    private void replied(long call, @Nullable CopyReply reply, long now) {
+    private void replied(long call, @Nullable AnswerReplicationReply reply, long now) {
         boolean wasProbe = probes.remove(call);
-        NodeId follower = followers == null ? null : followers.replied(call, reply);
+        NodeId follower = replicator == null ? null : replicator.replied(call, reply);
         if (!wasProbe && follower == null) {
             return;
         }
         switch (reply) {
             case null -> {}
-            case CopyReply.Taken _, CopyReply.Unknown _, CopyReply.Withheld _ -> {}
-            case CopyReply.Stopped() -> stop(now);
-            case CopyReply.Whole _, CopyReply.Unfinished _ when transcript.isWhole() -> {}
-            case CopyReply.Whole whole -> overtaken(whole.copy(), now);
-            case CopyReply.Unfinished other -> {
+            case AnswerReplicationReply.Taken _, AnswerReplicationReply.Unknown _, AnswerReplicationReply.Withheld _ -> {}
+            case AnswerReplicationReply.Stopped() -> stop(now);
+            case AnswerReplicationReply.Whole _, AnswerReplicationReply.Unfinished _ when transcript.isWhole() -> {}
+            case AnswerReplicationReply.Whole whole -> overtaken(whole.copy(), now);
+            case AnswerReplicationReply.Unfinished other -> {
                 if (follower != null) {
                     refusedBy(follower, other, now);
                 } else if (other.writes() || other.follows() || isStale && other.reach() > transcript.reach()) {
@@ -310,7 +310,7 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
         }
     }
 
-    private void overtaken(CopyMessage.@Nullable Push copy, long now) {
+    private void overtaken(AnswerReplicationRequest.@Nullable Push copy, long now) {
         if (copy != null && copy.delta().isSnapshot()) {
             take(copy, true, now);
         } else if (transcript.isOver() || ++bareWholes > MOST_BARE_WHOLES) {
@@ -320,7 +320,7 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
         }
     }
 
-    private void refusedBy(NodeId follower, CopyReply.Unfinished other, long now) {
+    private void refusedBy(NodeId follower, AnswerReplicationReply.Unfinished other, long now) {
         if (writes) {
             meetRival(
                     other.term(), other.reach(), other.writes() ? self.compareTo(follower) < 0 : !other.follows(), now);
@@ -335,7 +335,7 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
             return;
         }
         if (otherReach < 0 || transcript.reach() - otherReach > leadToOutbid || otherTerm == term && winsTie) {
-            term = Math.min(otherTerm + 1, CopyMessage.MAX_TERM);
+            term = Math.min(otherTerm + 1, AnswerReplicationRequest.MAX_TERM);
             leadToOutbid = Math.min(2 * leadToOutbid + LEAD_STEP, Integer.MAX_VALUE);
         } else {
             term = otherTerm;
@@ -347,7 +347,7 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
     private void standBack(long now) {
         // A second silence shows that the writer's news were not just late.
         if (writes || isStale) {
-            out.add(new ReplicaEffect.HangUp());
+            out.add(new AnswerReplicaEffect.HangUp());
         }
         rest();
         isStale = true;
@@ -356,18 +356,18 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
 
     private void drop() {
         rest();
-        out.add(new ReplicaEffect.Drop());
+        out.add(new AnswerReplicaEffect.Drop());
     }
 
     /** Ends all that this replica does or waits for. */
     private void rest() {
         stopWriting();
-        if (followers != null) {
-            followers.abandon();
-            followers = null;
-            out.add(new ReplicaEffect.Copied());
+        if (replicator != null) {
+            replicator.abandon();
+            replicator = null;
+            out.add(new AnswerReplicaEffect.Copied());
         }
-        probes.forEach(call -> out.add(new ReplicaEffect.Abandon(call)));
+        probes.forEach(call -> out.add(new AnswerReplicaEffect.Abandon(call)));
         probes.clear();
         isProbing = false;
         seeksStandbys = false;
@@ -377,12 +377,12 @@ public final class AnswerReplica implements Machine<ReplicaInput, ReplicaEffect>
     private void stopWriting() {
         if (writes) {
             writes = false;
-            out.add(new ReplicaEffect.StopWriting());
+            out.add(new AnswerReplicaEffect.StopWriting());
         }
     }
 
     private void changed(long atNanos) {
         newsNanos = atNanos;
-        out.add(new ReplicaEffect.Changed());
+        out.add(new AnswerReplicaEffect.Changed());
     }
 }

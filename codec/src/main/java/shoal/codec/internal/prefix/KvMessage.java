@@ -36,7 +36,7 @@ public sealed interface KvMessage {
      *
      * @param writes whether the spare also writes the subject's other pages to its disk, as they arrive
      */
-    record MirrorBackup(PrefixMessage.Subject subject, BackupSource source, long session, boolean writes)
+    record MirrorBackup(PrefixMessage.Subject subject, KvBackupSource source, long session, boolean writes)
             implements KvMessage {}
 
     /**
@@ -66,7 +66,7 @@ public sealed interface KvMessage {
      *
      * @param backups one for each of the append's sources
      */
-    record Seed(PrefixMessage.Subject subject, List<BackupShelf.Key> backups, PageMessage.Append append)
+    record Seed(PrefixMessage.Subject subject, List<KvBackupIndex.Key> backups, PageMessage.Append append)
             implements KvMessage {
         public Seed {
             int sources = append.sources().size();
@@ -91,11 +91,11 @@ public sealed interface KvMessage {
             case Working it -> number(out, 1).putVarint(it.secondsLeft());
             case Renew it -> number(out, 2).putHash(it.piecesRoot());
             case MirrorBackup it ->
-                put(Fields.putSubject(number(out, 3), it.subject()), it.source())
+                put(PrefixFieldCodec.putSubject(number(out, 3), it.subject()), it.source())
                         .putLong(it.session())
                         .putVarint(it.writes() ? 1 : 0);
             case BeginBackup it -> {
-                Fields.putLayers(number(out, 4).putLong(it.pipeline()).putHash(it.shard()), it.layers());
+                PrefixFieldCodec.putLayers(number(out, 4).putLong(it.pipeline()).putHash(it.shard()), it.layers());
                 out.putText(it.order())
                         .putLong(it.session())
                         .putLong(it.parent())
@@ -108,8 +108,8 @@ public sealed interface KvMessage {
                         .putVarint(it.awaited())
                         .putVarint(it.most());
             case Seed it -> {
-                Fields.putList(
-                        Fields.putSubject(number(out, 6), it.subject()),
+                PrefixFieldCodec.putList(
+                        PrefixFieldCodec.putSubject(number(out, 6), it.subject()),
                         it.backups(),
                         key -> put(out, key.source()).putLong(key.session()));
                 out.putBytes(it.append().toFrame().message().duplicate());
@@ -132,44 +132,44 @@ public sealed interface KvMessage {
         if (!(frame instanceof Frame.Prefix(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message about KV caches");
         }
-        return Fields.readWhole(message, "a message about KV caches", in -> switch (in.readSlice("message", 1)
+        return PrefixFieldCodec.readWhole(message, "a message about KV caches", in -> switch (in.readSlice("message", 1)
                         .get()
                 - FIRST_NUMBER) {
             case 0 ->
-                new Scoped(Fields.readText(in, "scope"), new Frame.Prefix(in.readSlice("question", in.remaining())));
-            case 1 -> new Working(Fields.readNumber(in, "seconds"));
+                new Scoped(PrefixFieldCodec.readText(in, "scope"), new Frame.Prefix(in.readSlice("question", in.remaining())));
+            case 1 -> new Working(PrefixFieldCodec.readNumber(in, "seconds"));
             case 2 -> new Renew(in.readHash("pieces root"));
             case 3 ->
                 new MirrorBackup(
-                        Fields.readSubject(in), source(in), in.readLong("session"), in.readVarint("writes", 0, 1) == 1);
+                        PrefixFieldCodec.readSubject(in), source(in), in.readLong("session"), in.readVarint("writes", 0, 1) == 1);
             case 4 ->
                 new BeginBackup(
                         in.readLong("pipeline"),
                         in.readHash("shard"),
-                        Fields.readLayers(in),
-                        Fields.readText(in, "order"),
+                        PrefixFieldCodec.readLayers(in),
+                        PrefixFieldCodec.readText(in, "order"),
                         in.readLong("session"),
                         in.readLong("parent"),
-                        Fields.readNumber(in, "shared"));
+                        PrefixFieldCodec.readNumber(in, "shared"));
             case 5 ->
                 new Window(
                         in.readLong("session"),
-                        Fields.readNumber(in, "from"),
-                        Fields.readNumber(in, "awaited"),
-                        Fields.readNumber(in, "most"));
+                        PrefixFieldCodec.readNumber(in, "from"),
+                        PrefixFieldCodec.readNumber(in, "awaited"),
+                        PrefixFieldCodec.readNumber(in, "most"));
             case 6 -> seed(in);
-            case 7 -> new TakeRest(in.readLong("ticket"), Fields.readNumber(in, "from"));
+            case 7 -> new TakeRest(in.readLong("ticket"), PrefixFieldCodec.readNumber(in, "from"));
             default -> throw new MalformedException("a message about KV caches has an unknown number");
         });
     }
 
     private static Seed seed(ByteCursor in) {
-        PrefixMessage.Subject subject = Fields.readSubject(in);
-        List<BackupShelf.Key> backups = Fields.readList(
+        PrefixMessage.Subject subject = PrefixFieldCodec.readSubject(in);
+        List<KvBackupIndex.Key> backups = PrefixFieldCodec.readList(
                 in,
                 "backups",
                 Frame.GenerationStarted.MAX_STAGES,
-                () -> new BackupShelf.Key(source(in), in.readLong("session")));
+                () -> new KvBackupIndex.Key(source(in), in.readLong("session")));
         if (!(PageMessage.of(new Frame.Prefix(in.readSlice("append", in.remaining())))
                 instanceof PageMessage.Append append)) {
             throw new MalformedException("a seed ends with another message than an append");
@@ -177,12 +177,12 @@ public sealed interface KvMessage {
         return new Seed(subject, backups, append);
     }
 
-    private static ByteWriter put(ByteWriter out, BackupSource source) {
-        return Fields.putLayers(out.putLong(source.pipeline()), source.layers())
+    private static ByteWriter put(ByteWriter out, KvBackupSource source) {
+        return PrefixFieldCodec.putLayers(out.putLong(source.pipeline()), source.layers())
                 .putHash(source.sender().hash());
     }
 
-    private static BackupSource source(ByteCursor in) {
-        return new BackupSource(in.readLong("pipeline"), Fields.readLayers(in), new NodeId(in.readHash("sender")));
+    private static KvBackupSource source(ByteCursor in) {
+        return new KvBackupSource(in.readLong("pipeline"), PrefixFieldCodec.readLayers(in), new NodeId(in.readHash("sender")));
     }
 }

@@ -10,7 +10,7 @@ import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 
-/** Moves KV pages for an engine: {@link KvTransfers}, or a released driver through {@link EffectMover}. Listeners are called only within these methods. */
+/** Moves KV pages for an engine: {@link KvTransferScheduler}, or a released driver through {@link LegacyKvMover}. Listeners are called only within these methods. */
 public interface KvMover {
     /**
      * The restore of one waiting sequence.
@@ -38,7 +38,7 @@ public interface KvMover {
         void cameLate();
     }
 
-    /** As {@link KvNetwork#keepsAnyLayers}. */
+    /** As {@link KvTransport#keepsAnyLayers}. */
     boolean keepsAnyLayers(NodeId node);
 
     void restore(Restore wish);

@@ -12,16 +12,16 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.codec.internal.prefix.BackupQueue;
-import shoal.codec.internal.prefix.BackupShelf;
-import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvBackupQueue;
+import shoal.codec.internal.prefix.KvBackupIndex;
+import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PageMessage;
 import shoal.codec.serving.world.SimStreams.End;
 import shoal.codec.wire.Slice;
 
-/** A node's KV backups: its stages send by the real {@link BackupQueue}, and as a spare it keeps them on the real {@link BackupShelf}. */
+/** A node's KV backups: its stages send by the real {@link KvBackupQueue}, and as a spare it keeps them on the real {@link KvBackupIndex}. */
 final class SimBackups {
     private static final int PAGE = PageHashes.PAGE_POSITIONS;
     private static final long SHELF_BYTES = 256 << 20;
@@ -30,13 +30,13 @@ final class SimBackups {
     /** One simulated frame stands for a batch of real ones. */
     private static final long FRAME_BYTES = 8 << 20;
 
-    private record Mirror(KvMessage.MirrorBackup wish, BackupShelf.Key key, SimKvNode.Asker asker) {}
+    private record Mirror(KvMessage.MirrorBackup wish, KvBackupIndex.Key key, SimKvNode.Asker asker) {}
 
     private final SimHost host;
     private final SimModel model;
     private final Cluster cluster;
     private final SimKvDisk disk;
-    private final BackupShelf<List<Long>> shelf = new BackupShelf<>(SHELF_BYTES, _ -> {}, _ -> {});
+    private final KvBackupIndex<List<Long>> shelf = new KvBackupIndex<>(SHELF_BYTES, _ -> {}, _ -> {});
     private final Map<StageModel, Sender> senders = new HashMap<>();
     private final List<Mirror> mirrors = new ArrayList<>();
 
@@ -53,12 +53,12 @@ final class SimBackups {
 
     private final class Sender {
         final StageModel stage;
-        final BackupSource source;
+        final KvBackupSource source;
 
         /** The stage that this one has replaced. */
-        final BackupSource earlier;
+        final KvBackupSource earlier;
 
-        final BackupQueue queue = new BackupQueue();
+        final KvBackupQueue queue = new KvBackupQueue();
         SimHost spare = host;
 
         @Nullable End stream;
@@ -67,8 +67,8 @@ final class SimBackups {
 
         Sender(StageModel stage, Command.ExecuteTask task) {
             this.stage = stage;
-            source = new BackupSource(task.pipeline(), task.layers(), host.id);
-            earlier = new BackupSource(
+            source = new KvBackupSource(task.pipeline(), task.layers(), host.id);
+            earlier = new KvBackupSource(
                     task.pipeline(),
                     task.layers(),
                     Objects.requireNonNullElse(
@@ -101,10 +101,10 @@ final class SimBackups {
                     && stream instanceof End open
                     && !open.isClosed()
                     && queue.next(from -> from + positions(FRAME_BYTES, stage.layers), now)
-                            instanceof BackupQueue.Item item) {
+                            instanceof KvBackupQueue.Item item) {
 
                 SimHost to = spare;
-                List<Long> entries = item instanceof BackupQueue.Pages pages
+                List<Long> entries = item instanceof KvBackupQueue.Pages pages
                         ? stage.entries(pages.session(), pages.from(), pages.to())
                         : List.of();
                 Runnable send = () -> open.send(far -> model.node(to).backups.receive(this, far, item, entries));
@@ -142,7 +142,7 @@ final class SimBackups {
         return shelf.keys().stream()
                 .filter(key -> key.source().equals(sender.earlier) && shelf.reach(key, 0) > 0)
                 .limit(Result.HeldCopies.MAX_SESSIONS)
-                .collect(Collectors.toMap(BackupShelf.Key::session, key -> shelf.reach(key, 0)));
+                .collect(Collectors.toMap(KvBackupIndex.Key::session, key -> shelf.reach(key, 0)));
     }
 
     void leave(StageModel stage) {
@@ -172,7 +172,7 @@ final class SimBackups {
     void released(StageModel stage, List<Long> sessions) {
         if (senders.get(stage) instanceof Sender sender) {
             sessions.stream().filter(session -> stage.length(session) == 0).forEach(sender.queue::forget);
-            sessions.forEach(session -> shelf.release(new BackupShelf.Key(sender.earlier, session)));
+            sessions.forEach(session -> shelf.release(new KvBackupIndex.Key(sender.earlier, session)));
             sender.look();
         }
     }
@@ -183,10 +183,10 @@ final class SimBackups {
                 .forEach(shelf::release);
     }
 
-    private void receive(Sender sender, End stream, BackupQueue.Item item, List<Long> entries) {
-        BackupSource source = sender.source;
+    private void receive(Sender sender, End stream, KvBackupQueue.Item item, List<Long> entries) {
+        KvBackupSource source = sender.source;
         switch (item) {
-            case BackupQueue.Begin(long session, long parent, int shared) -> {
+            case KvBackupQueue.Begin(long session, long parent, int shared) -> {
                 Consumer<KvMessage.Window> tell = window -> stream.send(_ -> {
                     sender.queue.take(window);
                     sender.look();
@@ -196,15 +196,15 @@ final class SimBackups {
                     advanceMirrors(false);
                 });
                 shelf.begin(
-                        new BackupShelf.Key(source, session),
+                        new KvBackupIndex.Key(source, session),
                         parent,
                         shared,
-                        new BackupShelf.Line(tell, positions(SHELF_BYTES - 2 * FRAME_BYTES, source.layers())));
+                        new KvBackupIndex.Line(tell, positions(SHELF_BYTES - 2 * FRAME_BYTES, source.layers())));
             }
-            case BackupQueue.Release(long session) -> shelf.release(new BackupShelf.Key(source, session));
-            case BackupQueue.Pages(long session, int from, int to) -> {
+            case KvBackupQueue.Release(long session) -> shelf.release(new KvBackupIndex.Key(source, session));
+            case KvBackupQueue.Pages(long session, int from, int to) -> {
                 shelf.add(
-                        new BackupShelf.Key(source, session),
+                        new KvBackupIndex.Key(source, session),
                         from,
                         to,
                         model.sizes.kvBytes(source.layers(), to - from),
@@ -216,9 +216,9 @@ final class SimBackups {
         advanceMirrors(false);
     }
 
-    private List<Long> entries(BackupShelf.Key key, int from, int to) {
+    private List<Long> entries(KvBackupIndex.Key key, int from, int to) {
         var entries = new ArrayList<>(Collections.nCopies(to - from, 0L));
-        List<BackupShelf.Run<List<Long>>> runs = shelf.pin(key, from, to);
+        List<KvBackupIndex.Run<List<Long>>> runs = shelf.pin(key, from, to);
         for (var run : runs) {
             for (int at = Math.max(from, run.first); at < Math.min(to, run.first + run.pages.size()); at++) {
                 entries.set(at - from, run.pages.get(at - run.first));
@@ -231,13 +231,13 @@ final class SimBackups {
 
     int reach(StageModel stage, long session, int from) {
         return senders.get(stage) instanceof Sender sender
-                ? shelf.reach(new BackupShelf.Key(sender.earlier, session), from)
+                ? shelf.reach(new KvBackupIndex.Key(sender.earlier, session), from)
                 : 0;
     }
 
     /** The first entries of a seed's span that this node has in its backup, or on its disk and in the backup behind that. */
     List<Long> held(KvMessage.Seed seed, PageMessage.Source source) {
-        BackupShelf.Key key = seed.backups().get(seed.append().sources().indexOf(source));
+        KvBackupIndex.Key key = seed.backups().get(seed.append().sources().indexOf(source));
         PageMessage.Span span = seed.append().span();
         var held = new ArrayList<Long>();
         int stored = disk.longest(seed.subject(), source.layers());
@@ -260,7 +260,7 @@ final class SimBackups {
         Violation.unless(
                 reach(stage, slice.session(), from) >= slice.firstPosition(),
                 "a recovery relies on a copy that " + host + " lacks");
-        var key = new BackupShelf.Key(sender.earlier, slice.session());
+        var key = new KvBackupIndex.Key(sender.earlier, slice.session());
         stage.append(slice.session(), from, entries(key, from, slice.firstPosition()), true);
         shelf.release(key);
         if (from > 0) {
@@ -269,7 +269,7 @@ final class SimBackups {
     }
 
     void mirror(KvMessage.MirrorBackup wish, SimKvNode.Asker asker) {
-        var mirror = new Mirror(wish, new BackupShelf.Key(wish.source(), wish.session()), asker);
+        var mirror = new Mirror(wish, new KvBackupIndex.Key(wish.source(), wish.session()), asker);
         stored(mirror);
         if (wish.writes()) {
             shelf.beginMirror(mirror.key, wish.subject().pages().positions());
@@ -288,7 +288,7 @@ final class SimBackups {
         return positions;
     }
 
-    /** @param hurries as in {@link BackupShelf#writable} */
+    /** @param hurries as in {@link KvBackupIndex#writable} */
     void advanceMirrors(boolean hurries) {
         for (Mirror mirror : List.copyOf(mirrors)) {
             boolean isLast = mirror.asker.stream().isClosed();
@@ -296,7 +296,7 @@ final class SimBackups {
             do {
                 to = shelf.writable(mirror.key, mirror.wish.subject().pages().positions(), hurries || isLast);
             } while (to > 0 && write(mirror, to));
-            if (to != BackupShelf.LATER || isLast) {
+            if (to != KvBackupIndex.LATER || isLast) {
                 mirrors.remove(mirror);
                 shelf.endMirror(mirror.key);
                 mirror.asker.doneIf(true);

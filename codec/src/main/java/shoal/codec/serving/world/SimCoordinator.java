@@ -18,7 +18,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.draft.Proposal;
-import shoal.codec.internal.serving.KvNetwork;
+import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.Upkeep;
@@ -324,7 +324,7 @@ final class SimCoordinator extends SimSurroundings {
     }
 
     @Override
-    public KvNetwork openKvNetwork() {
+    public KvTransport openKvNetwork() {
         return new SimKvNetwork(host, this);
     }
 

@@ -12,8 +12,8 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.CacheEviction;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvDiskEviction;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.prefix.Coverage;
 import shoal.codec.prefix.PrefixChain;
 import shoal.codec.prefix.PrefixChoice;
@@ -86,7 +86,7 @@ final class SimKvDisk {
     }
 
     int continuation(PrefixMessage.Subject subject, LayerRange layers) {
-        return chain(subject, layers, KvPlanner.LEAST_CONTINUED)
+        return chain(subject, layers, KvTransferPlanner.LEAST_CONTINUED)
                 .map(PrefixChain::positions)
                 .orElse(0);
     }
@@ -117,25 +117,25 @@ final class SimKvDisk {
 
     /** Evicts for a file from this position on. Returns false if it is declined. */
     boolean makeRoom(PrefixMessage.Subject subject, LayerRange layers, int from, boolean isMirror) {
-        var related = new HashMap<File, CacheEviction.Relation>();
+        var related = new HashMap<File, KvDiskEviction.Relation>();
         chains(subject).stream()
-                .filter(chain -> chain.positions() >= KvPlanner.LEAST_CONTINUED)
+                .filter(chain -> chain.positions() >= KvTransferPlanner.LEAST_CONTINUED)
                 .forEach(
-                        chain -> related.put(chain.links().getLast().file(), CacheEviction.Relation.SAME_CONVERSATION));
+                        chain -> related.put(chain.links().getLast().file(), KvDiskEviction.Relation.SAME_CONVERSATION));
         List<File> before = before(subject, layers, from);
-        before.forEach(file -> related.put(file, CacheEviction.Relation.CONTINUED));
+        before.forEach(file -> related.put(file, KvDiskEviction.Relation.CONTINUED));
         if (host.fullDisks > 0 || from > 0 && before.isEmpty()) {
             return false;
         }
         long now = host.cluster.simulation.nowNanos();
-        Optional<List<File>> going = CacheEviction.admit(
+        Optional<List<File>> going = KvDiskEviction.admit(
                 files.keySet().stream()
-                        .map(file -> new CacheEviction.Held<>(
+                        .map(file -> new KvDiskEviction.Held<>(
                                 file,
                                 file.bytes,
                                 file.usedNanos,
                                 file.isMirror,
-                                related.getOrDefault(file, CacheEviction.Relation.OTHER_CONVERSATION)))
+                                related.getOrDefault(file, KvDiskEviction.Relation.OTHER_CONVERSATION)))
                         .toList(),
                 sizes.kvBytes(layers, subject.pages().positions() - from),
                 isMirror,

@@ -7,18 +7,18 @@ import java.util.Map;
 import java.util.Queue;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.serving.KvNetwork;
+import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.world.SimStreams.End;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
 /** Carries an engine's questions about KV pages to the simulated nodes, in their wire form. */
-final class SimKvNetwork implements KvNetwork {
+final class SimKvNetwork implements KvTransport {
     private final SimHost host;
     private final SimCoordinator coordinator;
     private final Map<Long, End> streams = new HashMap<>();
-    private final Queue<KvNetwork.Reply> replies = new ArrayDeque<>();
+    private final Queue<KvTransport.Reply> replies = new ArrayDeque<>();
     private long questions;
 
     SimKvNetwork(SimHost host, SimCoordinator coordinator) {
@@ -65,7 +65,7 @@ final class SimKvNetwork implements KvNetwork {
         if (!KvMessage.isIn(frame)) {
             cancel(number);
         }
-        replies.add(new KvNetwork.Reply(number, frame));
+        replies.add(new KvTransport.Reply(number, frame));
         coordinator.feed(new EngineInput.Tick());
     }
 
@@ -77,7 +77,7 @@ final class SimKvNetwork implements KvNetwork {
     }
 
     @Override
-    public Queue<KvNetwork.Reply> replies() {
+    public Queue<KvTransport.Reply> replies() {
         return replies;
     }
 

@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.ServingNodes;
-import shoal.codec.internal.residency.SwarmSummary;
+import shoal.codec.internal.residency.ModelServingNodes;
+import shoal.codec.internal.residency.ClusterSummary;
 import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelList;
@@ -108,7 +108,7 @@ final class SimResidency {
         if (coordinators.get(own) instanceof Started(ResidencyEffect.Start task, Runner told)) {
             List<NodeId> nodes =
                     own.state.ready() instanceof Pipeline pipeline && own.state.engine() instanceof Engine engine
-                            ? new ServingNodes(
+                            ? new ModelServingNodes(
                                             List.copyOf(pipeline.nodes()),
                                             List.copyOf(engine.replicaNodes()),
                                             engine.pipelines())
@@ -389,8 +389,8 @@ final class SimResidency {
                     ? new ResidencyInput.Answered(with.id)
                     : new ResidencyInput.Heard(with.id, other.state.report(other.process.nowNanos()));
             Consumer<SimResidency> theirs = other == null ? _ -> {} : other.disks();
-            SwarmSummary summary =
-                    other == null || report == null ? SwarmSummary.NONE : other.state.summary(other.process.nowNanos());
+            ClusterSummary summary =
+                    other == null || report == null ? ClusterSummary.NONE : other.state.summary(other.process.nowNanos());
             far.send(_ -> {
                 stream.close();
                 theirs.accept(this);

@@ -36,7 +36,7 @@ final class AnswerReplicaSimTest {
             each.moveTo(0);
         }
         boolean isHeld = world.all.stream().anyMatch(each -> each.has(text -> text.reach() >= 0));
-        boolean hasEnded = world.all.stream().anyMatch(each -> each.has(Transcript::isWhole));
+        boolean hasEnded = world.all.stream().anyMatch(each -> each.has(AnswerTranscript::isWhole));
         boolean mayBeLost = world.all.stream().anyMatch(each -> each.has(text -> text.reach() < 0));
 
         world.run(60);
@@ -45,15 +45,15 @@ final class AnswerReplicaSimTest {
 
         assertEquals(takeovers, world.takeovers, "the writer keeps changing");
         assertTrue(world.writers().size() <= (hasEnded && !mayBeLost ? 0 : 1), () -> "too many write: " + world.all);
-        world.writers().forEach(each -> each.feed(new ReplicaInput.Ended(SimKeepers.FINISHED)));
+        world.writers().forEach(each -> each.feed(new AnswerReplicaInput.Ended(SimKeepers.FINISHED)));
         world.run(45);
         assertTrue(
-                !isHeld || mayBeLost || standbys.stream().anyMatch(each -> each.has(Transcript::isWhole)),
+                !isHeld || mayBeLost || standbys.stream().anyMatch(each -> each.has(AnswerTranscript::isWhole)),
                 "the answer is lost");
         for (Keeper each : world.all) {
             assertTrue(
                     each.replica == null
-                            || each.has(Transcript::isOver) && each.replica.deadlineNanos() == Long.MAX_VALUE,
+                            || each.has(AnswerTranscript::isOver) && each.replica.deadlineNanos() == Long.MAX_VALUE,
                     "a machine finds no end");
         }
     }
@@ -64,10 +64,10 @@ final class AnswerReplicaSimTest {
             case 1 -> world.join(true);
             case 2, 3 -> victim.delayMillis = random.nextInt(2500);
             case 4 -> victim.tokenMillis = random.nextInt(50, 5000);
-            case 5 -> victim.feed(new ReplicaInput.Ended(SimKeepers.CANCELLED));
+            case 5 -> victim.feed(new AnswerReplicaInput.Ended(SimKeepers.CANCELLED));
             case 6 ->
                 victim.feed(
-                        random.nextInt(4) == 0 ? new ReplicaInput.Stop() : new ReplicaInput.Ended(SimKeepers.FAILED));
+                        random.nextInt(4) == 0 ? new AnswerReplicaInput.Stop() : new AnswerReplicaInput.Ended(SimKeepers.FAILED));
             case 7, 8, 9, 10 -> victim.moveTo(0);
             default -> victim.moveTo(random.nextInt(1, 3));
         }

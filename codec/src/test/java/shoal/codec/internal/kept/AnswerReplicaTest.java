@@ -40,7 +40,7 @@ final class AnswerReplicaTest {
     @Test
     void aRivalHasTheCancelledAnswerOnceItStopsWriting() {
         letBothWrite();
-        desk.feed(new ReplicaInput.Ended(SimKeepers.CANCELLED));
+        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.CANCELLED));
         laptop.millisPerByte = 100;
         laptop.moveTo(0);
         world.sim.runUntil(() -> world.writers().isEmpty(), Duration.ofSeconds(5));
@@ -53,7 +53,7 @@ final class AnswerReplicaTest {
     void aRivalKeepsItsCopyForAWhileIfAnOlderWinnerSendsNone() {
         desk.repliesBare = true;
         letBothWrite();
-        desk.feed(new ReplicaInput.Ended(SimKeepers.FINISHED));
+        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.FINISHED));
         laptop.millisPerByte = 10_000;
         laptop.moveTo(0);
         world.run(5);
@@ -76,7 +76,7 @@ final class AnswerReplicaTest {
         desk.ask();
         world.run(1);
         laptop.delayMillis = 5;
-        desk.feed(new ReplicaInput.Ended(SimKeepers.FAILED));
+        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.FAILED));
         world.run(60);
 
         assertEquals(0, world.takeovers);
@@ -86,7 +86,7 @@ final class AnswerReplicaTest {
     @Test
     void aStopReachesARival() {
         letBothWrite();
-        desk.feed(new ReplicaInput.Stop());
+        desk.feed(new AnswerReplicaInput.Stop());
         laptop.moveTo(0);
         world.run(5);
         assertTrue(laptop.has(text -> text.isOver() && text.content().isEmpty()));
@@ -97,18 +97,18 @@ final class AnswerReplicaTest {
         laptop.millisPerByte = 1000;
         desk.ask();
         world.run(2);
-        desk.feed(new ReplicaInput.Ended(SimKeepers.FINISHED));
+        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.FINISHED));
         world.run(60);
         assertNull(laptop.replica);
         world.run(120);
-        assertTrue(laptop.has(Transcript::isWhole));
+        assertTrue(laptop.has(AnswerTranscript::isWhole));
     }
 
     @Test
     void theMessagesOfAnOlderMachineAreRead() {
         var out = new ByteWriter()
                 .putBytes(new byte[] {2, 3, 4, 0, 0, 0})
-                .putText(Transcript.CHAT)
+                .putText(AnswerTranscript.CHAT)
                 .putText("{}")
                 .putVarint(0);
         Progress.NONE.write(out);
@@ -119,11 +119,11 @@ final class AnswerReplicaTest {
                 .putByte(0)
                 .toBytes();
 
-        var push = (CopyMessage.Push) CopyMessage.read(old);
+        var push = (AnswerReplicationRequest.Push) AnswerReplicationRequest.read(old);
 
-        assertEquals(Transcript.Growth.ofText("hm", "Hi"), push.delta().growth());
-        assertEquals(new CopyMessage.Push(2, 3, 4, push.delta(), null), push);
+        assertEquals(AnswerTranscript.Growth.ofText("hm", "Hi"), push.delta().growth());
+        assertEquals(new AnswerReplicationRequest.Push(2, 3, 4, push.delta(), null), push);
         assertArrayEquals(old, push.toBytes());
-        assertEquals(new CopyMessage.Probe(false), CopyMessage.read(new byte[1]));
+        assertEquals(new AnswerReplicationRequest.Probe(false), AnswerReplicationRequest.read(new byte[1]));
     }
 }

@@ -24,9 +24,9 @@ import shoal.codec.wire.SamplingState;
 
 /** Machines that keep one answer, in virtual time. Each effect is checked against the rules that must hold at any moment. */
 final class SimKeepers {
-    static final Transcript.End FINISHED = new Transcript.End("finished", true);
-    static final Transcript.End CANCELLED = new Transcript.End("cancelled", true);
-    static final Transcript.End FAILED = new Transcript.End("failed", false);
+    static final AnswerTranscript.End FINISHED = new AnswerTranscript.End("finished", true);
+    static final AnswerTranscript.End CANCELLED = new AnswerTranscript.End("cancelled", true);
+    static final AnswerTranscript.End FAILED = new AnswerTranscript.End("failed", false);
 
     private static final Duration CONNECTION_TIMEOUT = Duration.ofSeconds(10);
 
@@ -73,10 +73,10 @@ final class SimKeepers {
 
         @Nullable AnswerReplica replica;
 
-        private @Nullable SimMachine<ReplicaInput, ReplicaEffect> driver;
+        private @Nullable SimMachine<AnswerReplicaInput, AnswerReplicaEffect> driver;
         private @Nullable Object writing;
-        private @Nullable CopyReply response;
-        private Transcript.@Nullable End wholeEnd;
+        private @Nullable AnswerReplicationReply response;
+        private AnswerTranscript.@Nullable End wholeEnd;
         private final Set<Long> abandoned = new HashSet<>();
         private int side;
         private long movedNanos;
@@ -88,18 +88,18 @@ final class SimKeepers {
         void ask() {
             all.stream().filter(each -> each.standsBy || each == this).forEach(each -> audience.add(each.id));
             keep(
-                    new Transcript.Question(Transcript.CHAT, ByteBuffer.allocate(300)),
-                    new AnswerOrigin(OptionalLong.of(-7), audience));
-            feed(new ReplicaInput.Begin());
+                    new AnswerTranscript.Question(AnswerTranscript.CHAT, ByteBuffer.allocate(300)),
+                    new AnswerRequestContext(OptionalLong.of(-7), audience));
+            feed(new AnswerReplicaInput.Begin());
         }
 
-        void feed(ReplicaInput input) {
+        void feed(AnswerReplicaInput input) {
             if (driver != null) {
                 driver.feed(input);
             }
         }
 
-        boolean has(Predicate<Transcript> test) {
+        boolean has(Predicate<AnswerTranscript> test) {
             return replica != null && test.test(replica.transcript());
         }
 
@@ -108,8 +108,8 @@ final class SimKeepers {
             side = other;
             movedNanos = sim.nowNanos();
             all.stream()
-                    .filter(each -> each.side == side && each.has(Transcript::isWhole))
-                    .forEach(each -> each.feed(new ReplicaInput.Resend()));
+                    .filter(each -> each.side == side && each.has(AnswerTranscript::isWhole))
+                    .forEach(each -> each.feed(new AnswerReplicaInput.Resend()));
         }
 
         void crash() {
@@ -124,7 +124,7 @@ final class SimKeepers {
                     + (replica == null
                             ? "nothing"
                             : replica.handle(
-                                    new ReplicaInput.Received(id, new CopyMessage.Probe(false)), sim.nowNanos()));
+                                    new AnswerReplicaInput.Received(id, new AnswerReplicationRequest.Probe(false)), sim.nowNanos()));
         }
 
         private void forget() {
@@ -138,17 +138,17 @@ final class SimKeepers {
             abandoned.clear();
         }
 
-        private void keep(Transcript.Question question, AnswerOrigin origin) {
-            assertEquals(new AnswerOrigin(OptionalLong.of(-7), audience), origin);
+        private void keep(AnswerTranscript.Question question, AnswerRequestContext origin) {
+            assertEquals(new AnswerRequestContext(OptionalLong.of(-7), audience), origin);
             var kept = new AnswerReplica(id, question, origin);
             replica = kept;
-            driver = sim.drive(kept, new ReplicaInput.Tick(), effect -> carryOut(kept, effect));
+            driver = sim.drive(kept, new AnswerReplicaInput.Tick(), effect -> carryOut(kept, effect));
         }
 
-        private void carryOut(AnswerReplica kept, ReplicaEffect effect) {
-            Transcript text = kept.transcript();
+        private void carryOut(AnswerReplica kept, AnswerReplicaEffect effect) {
+            AnswerTranscript text = kept.transcript();
             switch (effect) {
-                case ReplicaEffect.StartWriting(boolean isTakeover) -> {
+                case AnswerReplicaEffect.StartWriting(boolean isTakeover) -> {
                     assertTrue(writing == null
                             && !text.isOver()
                             && text.question().body().hasRemaining());
@@ -156,33 +156,33 @@ final class SimKeepers {
                     writing = new Object();
                     write(writing, text);
                 }
-                case ReplicaEffect.StopWriting() -> writing = null;
-                case ReplicaEffect.Changed() -> {
+                case AnswerReplicaEffect.StopWriting() -> writing = null;
+                case AnswerReplicaEffect.Changed() -> {
                     assertTrue(texts.contains(text.content().toString().hashCode()), "nobody has written this text");
                     assertTrue(text.isOver()
                             || text.mark().tokens() == text.content().length());
                     assertTrue(wholeEnd == null || kept.isStopped(), "a whole answer has changed");
                     wholeEnd = text.isWhole() ? text.end() : wholeEnd;
                 }
-                case ReplicaEffect.FindStandbys() ->
+                case AnswerReplicaEffect.FindStandbys() ->
                     later(
                             kept,
                             Duration.ofMillis(1),
-                            new ReplicaInput.Standbys(all.stream()
+                            new AnswerReplicaInput.Standbys(all.stream()
                                     .filter(each -> each.standsBy && seemsConnected(each))
                                     .map(each -> each.id)
                                     .toList()));
-                case ReplicaEffect.Send send -> send(kept, send);
-                case ReplicaEffect.Abandon(long call) -> abandoned.add(call);
-                case ReplicaEffect.Respond(CopyReply reply) ->
-                    response = repliesBare && reply instanceof CopyReply.Whole ? new CopyReply.Whole(null) : reply;
-                case ReplicaEffect.Drop() -> {
+                case AnswerReplicaEffect.Send send -> send(kept, send);
+                case AnswerReplicaEffect.Abandon(long call) -> abandoned.add(call);
+                case AnswerReplicaEffect.Respond(AnswerReplicationReply reply) ->
+                    response = repliesBare && reply instanceof AnswerReplicationReply.Whole ? new AnswerReplicationReply.Whole(null) : reply;
+                case AnswerReplicaEffect.Drop() -> {
                     assertTrue(
                             FAILED.equals(text.end()) || all.stream().anyMatch(each -> each.repliesBare),
                             "a copy is lost");
                     forget();
                 }
-                case ReplicaEffect.HangUp _, ReplicaEffect.Copied _ -> {}
+                case AnswerReplicaEffect.HangUp _, AnswerReplicaEffect.Copied _ -> {}
             }
         }
 
@@ -191,20 +191,20 @@ final class SimKeepers {
                     || sim.nowNanos() - Math.max(movedNanos, other.movedNanos) < CONNECTION_TIMEOUT.toNanos();
         }
 
-        private void write(Object attempt, Transcript text) {
+        private void write(Object attempt, AnswerTranscript text) {
             sim.after(Duration.ofMillis(tokenMillis), () -> {
                 if (attempt.equals(writing)) {
                     String letter = Character.toString('a' + all.indexOf(this));
                     var token = new ChosenToken(1, 0, List.of(), new SamplingState(0));
                     texts.add((text.content() + letter).hashCode());
-                    feed(new ReplicaInput.Wrote(new Transcript.Growth(
+                    feed(new AnswerReplicaInput.Wrote(new AnswerTranscript.Growth(
                             List.of(1), new Progress(List.of(token), Provenance.NONE, 0), "", letter, "")));
                     write(attempt, text);
                 }
             });
         }
 
-        private void send(AnswerReplica kept, ReplicaEffect.Send send) {
+        private void send(AnswerReplica kept, AnswerReplicaEffect.Send send) {
             assertTrue(audience.contains(send.to()), "a newcomer hears of the answer");
             Keeper other = all.stream()
                     .filter(each -> each.id.equals(send.to()))
@@ -213,33 +213,33 @@ final class SimKeepers {
             byte[] bytes = send.message().toBytes();
             Duration delay = Duration.ofMillis(delayMillis + other.delayMillis + random.nextInt(5));
             long sending = (long) bytes.length * other.millisPerByte;
-            var broken = new ReplicaInput.Replied(send.call(), null);
+            var broken = new AnswerReplicaInput.Replied(send.call(), null);
             sim.after(delay.plusMillis(sending), () -> {
                 // A message that has left arrives even if its call was abandoned.
                 boolean arrives = side == other.side && !(sending > 0 && abandoned.contains(send.call()));
-                CopyReply reply = arrives ? other.receive(id, CopyMessage.read(bytes)) : null;
+                AnswerReplicationReply reply = arrives ? other.receive(id, AnswerReplicationRequest.read(bytes)) : null;
                 sim.after(delay, () -> {
                     boolean returns = arrives && side == other.side;
                     later(
                             kept,
                             returns ? Duration.ZERO : CONNECTION_TIMEOUT,
-                            returns ? new ReplicaInput.Replied(send.call(), reply) : broken);
+                            returns ? new AnswerReplicaInput.Replied(send.call(), reply) : broken);
                 });
             });
         }
 
-        private CopyReply receive(NodeId from, CopyMessage message) {
+        private AnswerReplicationReply receive(NodeId from, AnswerReplicationRequest message) {
             if (replica == null
-                    && message instanceof CopyMessage.Push push
-                    && push.origin() instanceof AnswerOrigin origin) {
-                keep(Transcript.Question.NONE, origin);
+                    && message instanceof AnswerReplicationRequest.Push push
+                    && push.origin() instanceof AnswerRequestContext origin) {
+                keep(AnswerTranscript.Question.NONE, origin);
             }
-            response = new CopyReply.Unknown();
-            feed(new ReplicaInput.Received(from, message));
+            response = new AnswerReplicationReply.Unknown();
+            feed(new AnswerReplicaInput.Received(from, message));
             return response;
         }
 
-        private void later(AnswerReplica kept, Duration delay, ReplicaInput input) {
+        private void later(AnswerReplica kept, Duration delay, AnswerReplicaInput input) {
             sim.after(delay, () -> {
                 if (kept.equals(replica)) {
                     feed(input);

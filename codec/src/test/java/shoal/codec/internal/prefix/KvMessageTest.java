@@ -30,7 +30,7 @@ class KvMessageTest {
                 new KvMessage.TakeRest(-3, 48),
                 new KvMessage.Seed(
                         SUBJECT,
-                        List.of(new BackupShelf.Key(new BackupSource(7, LAYERS, new NodeId(Hash256.ZERO)), 5)),
+                        List.of(new KvBackupIndex.Key(new KvBackupSource(7, LAYERS, new NodeId(Hash256.ZERO)), 5)),
                         new PageMessage.Append(
                                 new PrefixMessage.Place(-8, 0, 6),
                                 new PageMessage.Span(0, 32, List.of(32)),
@@ -39,7 +39,7 @@ class KvMessageTest {
                                         LAYERS,
                                         9)))),
                 new KvMessage.Renew(Hash256.ZERO),
-                new KvMessage.MirrorBackup(SUBJECT, new BackupSource(-7, LAYERS, new NodeId(Hash256.ZERO)), 5, true),
+                new KvMessage.MirrorBackup(SUBJECT, new KvBackupSource(-7, LAYERS, new NodeId(Hash256.ZERO)), 5, true),
                 new KvMessage.BeginBackup(-7, Hash256.ZERO, LAYERS, "cpu", 5, 3, 4096),
                 new KvMessage.Window(5, 16, 1024, 2048))) {
             assertEquals(message, KvMessage.of(message.toFrame()));

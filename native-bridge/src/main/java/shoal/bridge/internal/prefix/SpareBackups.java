@@ -6,14 +6,14 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.BackupShelf;
+import shoal.codec.internal.prefix.KvBackupIndex;
 
 /** A spare's KV backups, as the writer of its mirrors sees them. Any thread but an event loop may call it. */
 public interface SpareBackups {
     /** Uses the shelf under its lock. */
-    <T> T with(Function<BackupShelf<Pages>, T> use);
+    <T> T with(Function<KvBackupIndex<Pages>, T> use);
 
-    default void change(Consumer<BackupShelf<Pages>> change) {
+    default void change(Consumer<KvBackupIndex<Pages>> change) {
         with(shelf -> {
             change.accept(shelf);
             return true;
@@ -24,7 +24,7 @@ public interface SpareBackups {
     int reach(long pipeline, LayerRange layers, long session, int from);
 
     /** Asks a running sequence's stage for its pages up to a position, and waits for them so long at most. */
-    void await(BackupShelf.Key key, int positions, Duration most) throws InterruptedException;
+    void await(KvBackupIndex.Key key, int positions, Duration most) throws InterruptedException;
 
     /** The bytes that have arrived so far, which tell that a stage is still sending. */
     long arrivedBytes();

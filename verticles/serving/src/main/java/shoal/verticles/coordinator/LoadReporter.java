@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.codec.internal.residency.ServingNodes;
+import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.pipeline.UpkeepInput;
@@ -234,7 +234,7 @@ final class LoadReporter {
                             peers.nodeId(), task.file(), null, Duty.NOT_READY, false, driver.whyNotReady(), true));
         }
         List<NodeId> nodes = state.ready() instanceof Pipeline pipeline && state.engine() instanceof Engine engine
-                ? new ServingNodes(
+                ? new ModelServingNodes(
                                 pipeline.hops().stream()
                                         .map(hop -> hop.node().id())
                                         .toList(),

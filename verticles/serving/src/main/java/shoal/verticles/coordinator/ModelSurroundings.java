@@ -12,7 +12,7 @@ import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
 import shoal.codec.draft.LongestMatch;
 import shoal.codec.draft.Proposal;
-import shoal.codec.internal.serving.KvNetwork;
+import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Offloading;
@@ -194,7 +194,7 @@ record ModelSurroundings(
     }
 
     @Override
-    public KvNetwork openKvNetwork() {
+    public KvTransport openKvNetwork() {
         return caches.open();
     }
 

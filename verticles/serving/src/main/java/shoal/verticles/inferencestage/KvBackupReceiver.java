@@ -10,7 +10,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.wire.ErrorCode;
@@ -28,7 +28,7 @@ final class KvBackupReceiver {
     private final KvBackupStore store;
     private final Predicate<Stage> isInUse;
     private final Consumer<KvMessage.Window> tell;
-    private @Nullable BackupSource source;
+    private @Nullable KvBackupSource source;
 
     KvBackupReceiver(
             FrameStream stream, StageHost host, ComputeThread compute, KvBackupStore store, Predicate<Stage> isInUse) {
@@ -62,7 +62,7 @@ final class KvBackupReceiver {
 
     /** A greeting that comes before the layers is no reason to refuse the stream. */
     private void begin(KvMessage.BeginBackup begin, NodeId sender) {
-        var named = new BackupSource(begin.pipeline(), begin.layers(), sender);
+        var named = new KvBackupSource(begin.pipeline(), begin.layers(), sender);
         if (source != null && !source.equals(named)) {
             stream.refuse(ErrorCode.MALFORMED, "a stream carries the KV backups of one stage");
         } else if (begin.session() != 0 || host.find(begin.shard(), begin.layers()) != null) {
@@ -112,7 +112,7 @@ final class KvBackupReceiver {
 
     /** The stage sends nothing more. */
     void end() {
-        if (source instanceof BackupSource ended) {
+        if (source instanceof KvBackupSource ended) {
             source = null;
             compute.execute(() -> store.disconnected(tell));
             expireLater(stream.context().owner(), compute, store, ended);
@@ -120,7 +120,7 @@ final class KvBackupReceiver {
     }
 
     /** It is static, so that the timer does not keep the closed stream and its connection. */
-    private static void expireLater(Vertx vertx, ComputeThread compute, KvBackupStore store, BackupSource ended) {
+    private static void expireLater(Vertx vertx, ComputeThread compute, KvBackupStore store, KvBackupSource ended) {
         vertx.setTimer(EXPIRY_MILLIS, _ -> compute.execute(() -> store.expire(ended)));
     }
 }

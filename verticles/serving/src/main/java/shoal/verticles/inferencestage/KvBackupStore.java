@@ -26,25 +26,25 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.codec.internal.prefix.BackupShelf;
-import shoal.codec.internal.prefix.BackupShelf.Key;
-import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvBackupIndex;
+import shoal.codec.internal.prefix.KvBackupIndex.Key;
+import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.Frame;
 
 /**
- * The memory of a spare's KV backups: whole pages, which a {@link BackupShelf} accounts for, and one snapshot of each sequence if the
+ * The memory of a spare's KV backups: whole pages, which a {@link KvBackupIndex} accounts for, and one snapshot of each sequence if the
  * stage needs any. The methods that take a stage are for the computing thread.
  */
 final class KvBackupStore implements SpareBackups, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KvBackupStore.class);
 
     private final long maxBytes;
-    private final BackupShelf<Pages> shelf;
+    private final KvBackupIndex<Pages> shelf;
 
     /** This node's stage for each source. A source must keep to one, since its pages have that one's shape. */
-    private final Map<BackupSource, Stage> stages = new HashMap<>();
+    private final Map<KvBackupSource, Stage> stages = new HashMap<>();
 
     private final Map<Key, SnapshotBuffer> snapshots = new HashMap<>();
     private final Map<Key, SnapshotBuffer> arriving = new HashMap<>();
@@ -55,14 +55,14 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
     /** @param maxBytes what all backups may take; 0 keeps none */
     KvBackupStore(long maxBytes) {
         this.maxBytes = maxBytes;
-        shelf = new BackupShelf<>(maxBytes, run -> run.arena().close(), key -> {
+        shelf = new KvBackupIndex<>(maxBytes, run -> run.arena().close(), key -> {
             free(snapshots.remove(key));
             free(arriving.remove(key));
         });
     }
 
     @Override
-    public synchronized <T> T with(Function<BackupShelf<Pages>, T> use) {
+    public synchronized <T> T with(Function<KvBackupIndex<Pages>, T> use) {
         notifyAll(); // The disk may bring what a section awaits.
         return use.apply(shelf);
     }
@@ -81,7 +81,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
     }
 
     private Key key(long pipeline, Stage stage, NodeId sender, long session) {
-        var source = new BackupSource(pipeline, stage.range(), sender);
+        var source = new KvBackupSource(pipeline, stage.range(), sender);
         if (stages.computeIfAbsent(source, _ -> stage) != stage) {
             throw new MalformedException("one pipeline's KV backups are of two models");
         }
@@ -101,7 +101,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
                 key(begin.pipeline(), stage, sender, begin.session()),
                 begin.parent(),
                 begin.shared(),
-                new BackupShelf.Line(tell, pages * CacheShape.PAGE_POSITIONS));
+                new KvBackupIndex.Line(tell, pages * CacheShape.PAGE_POSITIONS));
         notifyAll();
     }
 
@@ -277,7 +277,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
             return false;
         }
         long begun = System.nanoTime();
-        List<BackupShelf.Run<Pages>> runs = shelf.pin(key, from, positions);
+        List<KvBackupIndex.Run<Pages>> runs = shelf.pin(key, from, positions);
         try {
             KvStore.copy(
                     memory.shape(),
@@ -307,7 +307,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
 
     /** These sessions have ended. */
     synchronized void release(Frame.Release release, Predicate<NodeId> senders) {
-        for (BackupSource source : stages.keySet()) {
+        for (KvBackupSource source : stages.keySet()) {
             if (source.pipeline() == release.pipeline() && senders.test(source.sender())) {
                 release.sessions().forEach(session -> shelf.release(new Key(source, session)));
             }
@@ -320,7 +320,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
     }
 
     /** Nothing will take these backups up, unless their sender has come back. */
-    synchronized void expire(BackupSource source) {
+    synchronized void expire(KvBackupSource source) {
         drop(each -> each.equals(source) && !shelf.isConnected(source));
     }
 
@@ -329,7 +329,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
         drop(source -> !shelf.isConnected(source));
     }
 
-    private void drop(Predicate<BackupSource> sources) {
+    private void drop(Predicate<KvBackupSource> sources) {
         shelf.keys().stream().filter(key -> sources.test(key.source())).forEach(shelf::release);
         stages.keySet().removeIf(sources);
     }

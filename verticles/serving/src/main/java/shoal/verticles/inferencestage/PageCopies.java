@@ -14,13 +14,13 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.codec.command.Command;
-import shoal.codec.internal.prefix.BackupQueue;
+import shoal.codec.internal.prefix.KvBackupQueue;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.pipeline.StageLedger;
 import shoal.codec.wire.Frame;
 
-/** Makes the frames of a stage's KV backups, as its {@link BackupQueue} decides. On the computing thread alone. */
+/** Makes the frames of a stage's KV backups, as its {@link KvBackupQueue} decides. On the computing thread alone. */
 final class PageCopies {
     /** As much as others wait for at most, if a page is not larger. */
     static final long FRAME_BYTES = 1 << 20;
@@ -32,14 +32,14 @@ final class PageCopies {
     private final StageLedger ledger;
     private final Stage stage;
     private final long shelfBytes;
-    private final BackupQueue queue = new BackupQueue();
+    private final KvBackupQueue queue = new KvBackupQueue();
     private final SnapshotCopies snapshots = new SnapshotCopies();
     private final List<MemorySegment> buffers = new ArrayList<>();
     private @Nullable CacheShape shape;
 
     /**
      * @param frames whose bytes are valid until the next call
-     * @param isBusy as {@link BackupQueue#isBusy}
+     * @param isBusy as {@link KvBackupQueue#isBusy}
      */
     record Batch(List<Frame> frames, boolean isBusy) {}
 
@@ -89,10 +89,10 @@ final class PageCopies {
         long now = System.nanoTime();
         int used = 0;
         while (used * Math.max(FRAME_BYTES, known.pageBytes()) < mostBytes
-                && queue.next(from -> frameEnd(known, from), now) instanceof BackupQueue.Item item) {
+                && queue.next(from -> frameEnd(known, from), now) instanceof KvBackupQueue.Item item) {
             frames.add(
                     switch (item) {
-                        case BackupQueue.Begin(long session, long parent, int shared) ->
+                        case KvBackupQueue.Begin(long session, long parent, int shared) ->
                             new KvMessage.BeginBackup(
                                             task.pipeline(),
                                             task.infoHash(),
@@ -102,9 +102,9 @@ final class PageCopies {
                                             parent,
                                             shared)
                                     .toFrame();
-                        case BackupQueue.Release(long session) ->
+                        case KvBackupQueue.Release(long session) ->
                             new Frame.Release(task.pipeline(), 0, List.of(session));
-                        case BackupQueue.Pages pages ->
+                        case KvBackupQueue.Pages pages ->
                             new Frame.KeyValues(
                                     task.pipeline(),
                                     task.infoHash(),
@@ -138,7 +138,7 @@ final class PageCopies {
                 : end;
     }
 
-    private ByteBuffer copyOut(CacheShape known, BackupQueue.Pages which, int buffer) {
+    private ByteBuffer copyOut(CacheShape known, KvBackupQueue.Pages which, int buffer) {
         if (buffer == buffers.size()) {
             buffers.add(
                     Arena.ofAuto().allocate(KeyValuePages.HEADER_BYTES + Math.max(FRAME_BYTES, known.pageBytes()), 64));

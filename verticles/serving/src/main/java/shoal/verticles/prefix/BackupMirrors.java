@@ -17,9 +17,9 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.BackupShelf;
+import shoal.codec.internal.prefix.KvBackupIndex;
 import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.PrefixMessage;
@@ -75,7 +75,7 @@ final class BackupMirrors {
      */
     Future<?> flush(PrefixMessage.Subject subject) {
         return Future.join(open.stream()
-                        .filter(mirror -> mirror.pages.common(subject.pages()) >= KvPlanner.LEAST_CONTINUED)
+                        .filter(mirror -> mirror.pages.common(subject.pages()) >= KvTransferPlanner.LEAST_CONTINUED)
                         .map(mirror -> worker.executeBlocking(() -> mirror.advance(true), false))
                         .toList())
                 .otherwiseEmpty();
@@ -86,7 +86,7 @@ final class BackupMirrors {
         private final SpareBackups backups;
         private final CacheOwner owner;
         private final QuestionProgress progress;
-        private final BackupShelf.Key key;
+        private final KvBackupIndex.Key key;
         private final StateKind kind;
         private final PageHashes pages;
         private final LayerRange layers;
@@ -97,7 +97,7 @@ final class BackupMirrors {
             this.backups = backups;
             this.owner = owner;
             this.progress = progress;
-            key = new BackupShelf.Key(wish.source(), wish.session());
+            key = new KvBackupIndex.Key(wish.source(), wish.session());
             kind = wish.subject().kind(cache);
             pages = wish.subject().pages();
             layers = wish.source().layers();
@@ -143,7 +143,7 @@ final class BackupMirrors {
             }
             int to = backups.with(shelf -> shelf.writable(key, pages.positions(), hurries));
             if (to <= 0) {
-                return to == BackupShelf.LATER;
+                return to == KvBackupIndex.LATER;
             }
             int from = stored();
             var runs = backups.with(shelf -> shelf.pin(key, from, to));

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.CacheEviction;
-import shoal.codec.internal.prefix.CacheEviction.Relation;
+import shoal.codec.internal.prefix.KvDiskEviction;
+import shoal.codec.internal.prefix.KvDiskEviction.Relation;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.StateKind;
@@ -134,7 +134,7 @@ final class KeptFiles implements CacheSpace.Caches {
                 : diskBytes / DISK_SHARE + Math.max(own + coming, fullContextBytes(all));
         long byQuota = isLoan ? Long.MAX_VALUE : quota - coming;
         long byDisk = diskBytes - reserved(_ -> true);
-        delete(CacheEviction.admit(
+        delete(KvDiskEviction.admit(
                         held(all, related),
                         bytes,
                         wish.purpose != Purpose.FIRST_COPY,
@@ -180,11 +180,11 @@ final class KeptFiles implements CacheSpace.Caches {
     }
 
     /** Where a file system's times are too coarse to tell, the later part of a chain comes first. */
-    private static List<CacheEviction.Held<Entry>> held(List<Entry> all, Map<Path, Relation> related) {
+    private static List<KvDiskEviction.Held<Entry>> held(List<Entry> all, Map<Path, Relation> related) {
         return all.stream()
                 .map(entry -> Map.entry(entry, entry.label()))
                 .sorted(Comparator.comparingInt(each -> -each.getValue().first()))
-                .map(each -> new CacheEviction.Held<>(
+                .map(each -> new KvDiskEviction.Held<>(
                         each.getKey(),
                         each.getKey().size(),
                         nanos(each.getKey().used()),
@@ -321,7 +321,7 @@ final class KeptFiles implements CacheSpace.Caches {
 
     private void evictTo(long limitBytes) throws IOException {
         if (heldBytes > Math.max(0, limitBytes)) {
-            delete(CacheEviction.shrink(held(entries(), Map.of()), limitBytes));
+            delete(KvDiskEviction.shrink(held(entries(), Map.of()), limitBytes));
         }
     }
 

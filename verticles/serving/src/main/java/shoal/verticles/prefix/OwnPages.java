@@ -10,9 +10,9 @@ import shoal.bridge.internal.prefix.KvStore;
 import shoal.bridge.internal.prefix.SpareBackups;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.BackupShelf;
+import shoal.codec.internal.prefix.KvBackupIndex;
 import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.StateKind;
 
@@ -26,7 +26,7 @@ record OwnPages(KvMessage.Seed seed, StateKind kind, SpareBackups backups, Prefi
 
     @Override
     public int fill(PageMessage.Source source, KeyValuePages pages) {
-        BackupShelf.Key key = seed.backups().get(seed.append().sources().indexOf(source));
+        KvBackupIndex.Key key = seed.backups().get(seed.append().sources().indexOf(source));
         LayerRange layers = source.layers();
         int from = pages.first();
         int end = from;
@@ -45,14 +45,14 @@ record OwnPages(KvMessage.Seed seed, StateKind kind, SpareBackups backups, Prefi
         } catch (IOException unreadable) {
             LOG.warn("layers {}: a kept prefix is not read, so its pages travel: {}", layers, unreadable.getMessage());
         }
-        if (end - from >= KvPlanner.LEAST_GAIN) {
+        if (end - from >= KvTransferPlanner.LEAST_GAIN) {
             LOG.info("layers {}: positions {} to {} came from this node's own copy", layers, from, end);
         }
         return end;
     }
 
-    private int fromBackup(BackupShelf.Key key, LayerRange layers, KeyValuePages pages, int from) throws IOException {
-        var runs = new ArrayList<BackupShelf.Run<SpareBackups.Pages>>();
+    private int fromBackup(KvBackupIndex.Key key, LayerRange layers, KeyValuePages pages, int from) throws IOException {
+        var runs = new ArrayList<KvBackupIndex.Run<SpareBackups.Pages>>();
         int end = backups.with(shelf -> {
             int reached = shelf.continuation(key, from, pages.first() + pages.positions());
             if (reached > from) {

@@ -32,8 +32,8 @@ import shoal.bridge.prefix.PrefixWriter;
 import shoal.bridge.prefix.SharedStage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.CacheEviction.Relation;
-import shoal.codec.internal.prefix.KvPlanner;
+import shoal.codec.internal.prefix.KvDiskEviction.Relation;
+import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixChain;
 import shoal.codec.prefix.PrefixChoice;
@@ -202,7 +202,7 @@ public final class PrefixStore {
     /** From where on a further file must have these layers' pages. */
     public int continuation(StateKind kind, PageHashes prompt, LayerRange layers) throws IOException {
         return match(kind, prompt)
-                .longest(layers, KvPlanner.LEAST_CONTINUED)
+                .longest(layers, KvTransferPlanner.LEAST_CONTINUED)
                 .map(PrefixChain::positions)
                 .orElse(0);
     }
@@ -336,7 +336,7 @@ public final class PrefixStore {
             var related = new HashMap<Path, Relation>();
             match.chains.stream()
                     .filter(chain -> chain.positions()
-                            >= Math.min(KvPlanner.LEAST_CONTINUED, wish.prompt().positions()))
+                            >= Math.min(KvTransferPlanner.LEAST_CONTINUED, wish.prompt().positions()))
                     .collect(Collectors.toMap(
                             PrefixChain::layers,
                             chain -> chain,

@@ -10,7 +10,7 @@ import java.util.Deque;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.SwarmSummary;
+import shoal.codec.internal.residency.ClusterSummary;
 import shoal.codec.models.Supply;
 import shoal.codec.residency.Report;
 import shoal.codec.residency.Residency;
@@ -125,7 +125,7 @@ public final class SwarmStateVerticle extends VerticleBase {
         Report report = Report.of((Frame.Residency) frame);
         if (from.right() == Right.COORDINATE) {
             bus.tell(Addresses.RUNNERS, report.runners());
-            SwarmSummary summary = Report.summaryOf((Frame.Residency) frame);
+            ClusterSummary summary = Report.summaryOf((Frame.Residency) frame);
             context.runOnContext(_ -> residency.hear(from.id(), summary, MachineDriver.nowNanos()));
         }
         feed(new ResidencyInput.Heard(from.id(), report));

@@ -39,8 +39,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.BackupShelf;
-import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvBackupIndex;
+import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.wire.Frame;
 import shoal.verticles.TinyModels;
@@ -130,7 +130,7 @@ class KvBackupStoreTest {
 
     @Test
     void aSectionAsksForThePagesThatItsBackupLacksAndWaitsForThem() throws Exception {
-        var key = new BackupShelf.Key(new BackupSource(7, LAYERS, SENDER), 5);
+        var key = new KvBackupIndex.Key(new KvBackupSource(7, LAYERS, SENDER), 5);
         try (var shelf = new KvBackupStore(1 << 26);
                 SequenceMemory memory = computed(32);
                 var link = Executors.newSingleThreadExecutor()) {

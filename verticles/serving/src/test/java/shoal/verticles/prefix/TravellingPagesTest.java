@@ -44,8 +44,8 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.BackupShelf;
-import shoal.codec.internal.prefix.BackupSource;
+import shoal.codec.internal.prefix.KvBackupIndex;
+import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PageMessage;
@@ -234,12 +234,12 @@ class TravellingPagesTest {
         read(whole, memory, 80);
 
         var node = new NodeId(Hash256.ZERO);
-        var key = new BackupShelf.Key(new BackupSource(1, whole.range(), node), 1);
+        var key = new KvBackupIndex.Key(new KvBackupSource(1, whole.range(), node), 1);
         KeyValuePages run = buffer(whole, memory, 32, 48).pages(whole.range());
         memory.copyTo(run);
         SpareBackups backups = EmptyBackups.of(1);
         backups.change(shelf -> {
-            shelf.begin(key, 0, 0, new BackupShelf.Line(_ -> {}, 16));
+            shelf.begin(key, 0, 0, new KvBackupIndex.Line(_ -> {}, 16));
             shelf.stored(key, 32, 80);
             shelf.add(key, 32, 48, 1, () -> new SpareBackups.Pages(run, arena));
         });

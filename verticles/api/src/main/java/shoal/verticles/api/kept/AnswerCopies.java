@@ -15,9 +15,9 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.CopyReply;
-import shoal.codec.internal.kept.ReplicaEffect;
-import shoal.codec.internal.kept.ReplicaInput;
+import shoal.codec.internal.kept.AnswerReplicationReply;
+import shoal.codec.internal.kept.AnswerReplicaEffect;
+import shoal.codec.internal.kept.AnswerReplicaInput;
 import shoal.verticles.driver.EffectLoop;
 import shoal.verticles.driver.MachineDriver;
 
@@ -45,9 +45,9 @@ final class AnswerCopies {
     }
 
     /** @param first makes a writer, a copy or a stopped answer of it @throws ApiException if the shelf has no room */
-    void add(KeptAnswer answer, ReplicaInput first) {
+    void add(KeptAnswer answer, AnswerReplicaInput first) {
         // The shelf must know the answer's size and state, but no effect may run before it has agreed.
-        List<ReplicaEffect> effects = answer.replica.handle(first, MachineDriver.nowNanos());
+        List<AnswerReplicaEffect> effects = answer.replica.handle(first, MachineDriver.nowNanos());
         shelf.add(answer);
         if (shelf.holds(answer)) {
             var driver = new Driver(answer);
@@ -57,15 +57,15 @@ final class AnswerCopies {
         }
     }
 
-    void feed(KeptAnswer answer, ReplicaInput input) {
+    void feed(KeptAnswer answer, AnswerReplicaInput input) {
         if (drivers.get(answer) instanceof Driver driver) {
             driver.feed(input);
         }
     }
 
-    CopyReply receive(KeptAnswer answer, ReplicaInput.Received message) {
+    AnswerReplicationReply receive(KeptAnswer answer, AnswerReplicaInput.Received message) {
         Driver driver = Objects.requireNonNull(drivers.get(answer));
-        Promise<CopyReply> reply = Promise.promise();
+        Promise<AnswerReplicationReply> reply = Promise.promise();
         driver.respond = reply::complete;
         driver.feed(message);
         driver.respond = _ -> {};
@@ -73,7 +73,7 @@ final class AnswerCopies {
     }
 
     private void dropped(KeptAnswer answer) {
-        feed(answer, new ReplicaInput.Dropped());
+        feed(answer, new AnswerReplicaInput.Dropped());
         drivers.remove(answer);
         toResend.remove(answer);
     }
@@ -91,16 +91,16 @@ final class AnswerCopies {
         while (resending.size() < RESENT_AT_ONCE && !toResend.isEmpty()) {
             KeptAnswer answer = toResend.removeLast();
             resending.add(answer);
-            feed(answer, new ReplicaInput.Resend());
+            feed(answer, new AnswerReplicaInput.Resend());
         }
     }
 
     /** A {@link MachineDriver} would defer the inputs of HTTP requests, each of which has a context of its own. */
     private final class Driver {
         private final KeptAnswer answer;
-        private final EffectLoop<ReplicaInput, ReplicaEffect> loop;
+        private final EffectLoop<AnswerReplicaInput, AnswerReplicaEffect> loop;
         private final Map<Long, Promise<Void>> calls = new HashMap<>();
-        private Consumer<CopyReply> respond = _ -> {};
+        private Consumer<AnswerReplicationReply> respond = _ -> {};
         private Promise<Void> copied = Promise.promise();
         private @Nullable AnswerWriter writer;
         private long timer = -1;
@@ -111,7 +111,7 @@ final class AnswerCopies {
             loop = new EffectLoop<>(answer.replica, this::carryOut, (_, _) -> shelf.remove(answer));
         }
 
-        void feed(ReplicaInput input) {
+        void feed(AnswerReplicaInput input) {
             if (loop.feed(input)) {
                 setTimer();
             }
@@ -126,52 +126,52 @@ final class AnswerCopies {
                         Duration.ofNanos(deadline - MachineDriver.nowNanos()).toMillis();
                 timer = vertx.setTimer(Math.max(0, millis) + 1, _ -> {
                     timerNanos = Long.MAX_VALUE;
-                    feed(new ReplicaInput.Tick());
+                    feed(new AnswerReplicaInput.Tick());
                 });
             }
         }
 
-        void carryOut(ReplicaEffect effect) {
+        void carryOut(AnswerReplicaEffect effect) {
             switch (effect) {
-                case ReplicaEffect.StartWriting(boolean isTakeover) -> {
+                case AnswerReplicaEffect.StartWriting(boolean isTakeover) -> {
                     copied = Promise.promise();
                     writer = new AnswerWriter(writers, answer, isTakeover, copied.future(), this::feed);
                     writer.start();
                 }
-                case ReplicaEffect.StopWriting() -> {
+                case AnswerReplicaEffect.StopWriting() -> {
                     Objects.requireNonNull(writer).cancel();
                     writer = null;
                 }
-                case ReplicaEffect.Changed() -> {
+                case AnswerReplicaEffect.Changed() -> {
                     shelf.count(answer);
                     answer.changed();
                 }
-                case ReplicaEffect.HangUp() -> answer.hangUp("");
-                case ReplicaEffect.FindStandbys() ->
-                    standbys.connected().onSuccess(all -> feed(new ReplicaInput.Standbys(all)));
-                case ReplicaEffect.Send send -> send(send);
-                case ReplicaEffect.Abandon(long call) ->
+                case AnswerReplicaEffect.HangUp() -> answer.hangUp("");
+                case AnswerReplicaEffect.FindStandbys() ->
+                    standbys.connected().onSuccess(all -> feed(new AnswerReplicaInput.Standbys(all)));
+                case AnswerReplicaEffect.Send send -> send(send);
+                case AnswerReplicaEffect.Abandon(long call) ->
                     Optional.ofNullable(calls.remove(call)).ifPresent(Promise::complete);
-                case ReplicaEffect.Respond(CopyReply reply) -> respond.accept(reply);
-                case ReplicaEffect.Copied() -> {
+                case AnswerReplicaEffect.Respond(AnswerReplicationReply reply) -> respond.accept(reply);
+                case AnswerReplicaEffect.Copied() -> {
                     copied.tryComplete();
                     vertx.runOnContext(_ -> {
                         resending.remove(answer);
                         resend();
                     });
                 }
-                case ReplicaEffect.Drop() -> shelf.remove(answer);
+                case AnswerReplicaEffect.Drop() -> shelf.remove(answer);
             }
         }
 
-        private void send(ReplicaEffect.Send wish) {
+        private void send(AnswerReplicaEffect.Send wish) {
             long call = wish.call();
             Promise<Void> givenUp = Promise.promise();
             calls.put(call, givenUp);
             standbys.send(wish.to(), answer.id + "/copy", answer.user, wish.message(), givenUp.future())
                     .onComplete(reply -> {
                         calls.remove(call);
-                        feed(new ReplicaInput.Replied(call, reply.result()));
+                        feed(new AnswerReplicaInput.Replied(call, reply.result()));
                     });
         }
     }

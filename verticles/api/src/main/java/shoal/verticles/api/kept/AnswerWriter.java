@@ -10,8 +10,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
-import shoal.codec.internal.kept.ReplicaInput;
-import shoal.codec.internal.kept.Transcript;
+import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
@@ -57,17 +57,17 @@ final class AnswerWriter {
 
     private final Shared shared;
     private final KeptAnswer answer;
-    private final Transcript transcript;
+    private final AnswerTranscript transcript;
     private final boolean isTakeover;
     private final Future<?> copied;
-    private final Consumer<ReplicaInput> replica;
+    private final Consumer<AnswerReplicaInput> replica;
     private @Nullable Generation generation;
     private long retryTimer = -1;
     private int retries;
 
     /** @param copied as {@link AbsentRequester#copied} */
     AnswerWriter(
-            Shared shared, KeptAnswer answer, boolean isTakeover, Future<?> copied, Consumer<ReplicaInput> replica) {
+            Shared shared, KeptAnswer answer, boolean isTakeover, Future<?> copied, Consumer<AnswerReplicaInput> replica) {
         this.shared = shared;
         this.answer = answer;
         this.isTakeover = isTakeover;
@@ -104,14 +104,14 @@ final class AnswerWriter {
         }
         // A cancelled answer counts as whole, so that it wins over a copy that another machine has gone on with.
         boolean isWhole = !event.has("error") || codeOf(event).equals(ApiException.CANCELLED);
-        replica.accept(new ReplicaInput.Ended(new Transcript.End(event.toString(), isWhole)));
+        replica.accept(new AnswerReplicaInput.Ended(new AnswerTranscript.End(event.toString(), isWhole)));
     }
 
     private static String codeOf(JsonNode event) {
         return event.at("/error/code").asString("");
     }
 
-    private static Transcript.Growth growth(Progress tokens, List<ReplyEvent> events) {
+    private static AnswerTranscript.Growth growth(Progress tokens, List<ReplyEvent> events) {
         var thought = new StringBuilder();
         var content = new StringBuilder();
         for (ReplyEvent event : events) {
@@ -121,7 +121,7 @@ final class AnswerWriter {
                 thought.append(text);
             }
         }
-        return new Transcript.Growth(List.of(), tokens, thought.toString(), content.toString(), "");
+        return new AnswerTranscript.Growth(List.of(), tokens, thought.toString(), content.toString(), "");
     }
 
     /** One attempt at the rest of the answer. */
@@ -194,7 +194,7 @@ final class AnswerWriter {
             hearsTokens = true;
             switch (news) {
                 case Local.GenerationAccepted accepted ->
-                    write(new Transcript.Growth(accepted.prompt().ids(), Progress.NONE, "", "", ""));
+                    write(new AnswerTranscript.Growth(accepted.prompt().ids(), Progress.NONE, "", "", ""));
                 case Local.GenerationNews.Piece piece ->
                     write(growth(new Progress(List.of(piece.token()), piece.provenance(), 0), piece.events()));
                 case Local.GenerationNews.Ended end -> rest = end.events();
@@ -202,9 +202,9 @@ final class AnswerWriter {
             }
         }
 
-        private void write(Transcript.Growth growth) {
+        private void write(AnswerTranscript.Growth growth) {
             if (!isOver()) {
-                replica.accept(new ReplicaInput.Wrote(growth));
+                replica.accept(new AnswerReplicaInput.Wrote(growth));
                 if (detectors.stream().anyMatch(LoopDetector::loops)) {
                     setReason(LOOPED);
                     finish(last);
@@ -227,7 +227,7 @@ final class AnswerWriter {
         public void event(JsonNode event) {
             JsonNode choice = event.at("/choices/0");
             if (event.has("warnings") && transcript.warnings().isEmpty()) {
-                write(new Transcript.Growth(
+                write(new AnswerTranscript.Growth(
                         List.of(), Progress.NONE, "", "", event.get("warnings").toString()));
             }
             Stream.of("error", "shoal", "usage")
@@ -244,7 +244,7 @@ final class AnswerWriter {
             if (resumed() != null) {
                 finish(ErrorForm.OPENAI.write(lost())); // The other machine has begun the answer anew.
             } else {
-                write(Transcript.Growth.ofText(
+                write(AnswerTranscript.Growth.ofText(
                         choice.at("/delta/reasoning_content").asString(""),
                         choice.at("/delta/content").asString(choice.path("text").asString(""))));
             }
@@ -269,7 +269,7 @@ final class AnswerWriter {
             }
             close(refusal);
             if (last.has("choices")) {
-                replica.accept(new ReplicaInput.Wrote(growth(Progress.NONE, rest)));
+                replica.accept(new AnswerReplicaInput.Wrote(growth(Progress.NONE, rest)));
                 finish(last);
             } else if (isTakeover
                     && (codeOf(last).isEmpty() || SERVER_FAULTS.contains(codeOf(last)))

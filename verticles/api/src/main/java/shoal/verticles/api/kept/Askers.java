@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerOrigin;
+import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.member.Member;
 import shoal.codec.people.Person;
 import shoal.codec.serving.Users;
@@ -21,7 +21,7 @@ import shoal.verticles.membership.SwarmBook;
  */
 public record Askers(@Nullable SwarmBook book, @Nullable PeopleBook people) {
     /** For a question that is asked now, at this machine. */
-    AnswerOrigin originNow(OptionalLong device) {
+    AnswerRequestContext originNow(OptionalLong device) {
         var audience = new HashSet<NodeId>();
         if (book != null) {
             audience.add(book.machine());
@@ -29,7 +29,7 @@ public record Askers(@Nullable SwarmBook book, @Nullable PeopleBook people) {
                     .filter(member -> member.right().includes(Right.COORDINATE))
                     .forEach(member -> audience.add(member.id()));
         }
-        return new AnswerOrigin(device, audience);
+        return new AnswerRequestContext(device, audience);
     }
 
     Optional<Person> person(String user) {
@@ -44,7 +44,7 @@ public record Askers(@Nullable SwarmBook book, @Nullable PeopleBook people) {
     }
 
     /** A device that this machine merely does not know may be newer than its list. */
-    boolean isLockedOut(AnswerOrigin origin) {
+    boolean isLockedOut(AnswerRequestContext origin) {
         return people != null && origin.device().stream().anyMatch(people.all().removed()::contains);
     }
 

@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.Transcript;
+import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Replies;
@@ -21,7 +21,7 @@ final class KeptAnswer {
     final String user;
     final AnswerReplica replica;
     private String awaited = "";
-    private final Map<HttpServerResponse, Transcript.Mark> listeners = new HashMap<>();
+    private final Map<HttpServerResponse, AnswerTranscript.Mark> listeners = new HashMap<>();
 
     KeptAnswer(String id, String user, AnswerReplica replica) {
         this.id = id;
@@ -43,7 +43,7 @@ final class KeptAnswer {
                 .putHeader("Cache-Control", "no-store")
                 .closeHandler(_ -> listeners.remove(response));
         response.drainHandler(_ -> tell());
-        listeners.put(response, Transcript.Mark.START);
+        listeners.put(response, AnswerTranscript.Mark.START);
         tell();
         awaits(awaited);
     }
@@ -71,10 +71,10 @@ final class KeptAnswer {
             end(STOPPED);
             return;
         }
-        Transcript transcript = replica.transcript();
-        Transcript.Mark now = transcript.mark();
+        AnswerTranscript transcript = replica.transcript();
+        AnswerTranscript.Mark now = transcript.mark();
         for (HttpServerResponse response : List.copyOf(listeners.keySet())) {
-            if (listeners.get(response) instanceof Transcript.Mark had
+            if (listeners.get(response) instanceof AnswerTranscript.Mark had
                     && !had.equals(now)
                     && (isOver() || !response.writeQueueFull())) {
                 listeners.put(response, now);
@@ -97,7 +97,7 @@ final class KeptAnswer {
                 response.write("data: " + chunk + "\n\n");
             }
         }
-        if (transcript.end() instanceof Transcript.End last) {
+        if (transcript.end() instanceof AnswerTranscript.End last) {
             end(last.event());
         }
     }

@@ -16,12 +16,12 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerOrigin;
+import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.CopyMessage;
-import shoal.codec.internal.kept.CopyReply;
-import shoal.codec.internal.kept.ReplicaInput;
-import shoal.codec.internal.kept.Transcript;
+import shoal.codec.internal.kept.AnswerReplicationRequest;
+import shoal.codec.internal.kept.AnswerReplicationReply;
+import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
@@ -99,7 +99,7 @@ public final class KeptRoutes {
     public void endRemoved() {
         shelf.all().stream()
                 .filter(each -> askers.isGone(each.user) || isLockedOut(each))
-                .forEach(each -> copies.feed(each, new ReplicaInput.Stop()));
+                .forEach(each -> copies.feed(each, new AnswerReplicaInput.Stop()));
     }
 
     /** A finished answer costs nothing more, and stays for its person's other devices. */
@@ -108,11 +108,11 @@ public final class KeptRoutes {
     }
 
     private KeptAnswer add(
-            String id, String user, Transcript.Question question, AnswerOrigin origin, ReplicaInput first) {
+            String id, String user, AnswerTranscript.Question question, AnswerRequestContext origin, AnswerReplicaInput first) {
         var answer = new KeptAnswer(id, user, new AnswerReplica(models.proxy().own(), question, origin));
         copies.add(answer, first);
         if (isLockedOut(answer)) {
-            copies.feed(answer, new ReplicaInput.Stop());
+            copies.feed(answer, new AnswerReplicaInput.Stop());
         }
         return answer;
     }
@@ -138,13 +138,13 @@ public final class KeptRoutes {
                         return known;
                     }
                     models.requireOpen(request);
-                    return add(id, user, question, askers.originNow(Keys.deviceOf(request)), new ReplicaInput.Begin());
+                    return add(id, user, question, askers.originNow(Keys.deviceOf(request)), new AnswerReplicaInput.Begin());
                 })
                 .onFailure(request::fail)
                 .onSuccess(answer -> answer.listen(request.response()));
     }
 
-    private static Transcript.Question question(ObjectNode body) {
+    private static AnswerTranscript.Question question(ObjectNode body) {
         for (String field : NOT_KEPT) {
             if (body.hasNonNull(field)) {
                 throw ApiException.wrong(field, "a kept answer is only text; leave " + field + " out");
@@ -154,8 +154,8 @@ public final class KeptRoutes {
             Fields.text(body, "", "prompt");
         }
         body.put("stream", true).putObject("stream_options").put("include_usage", true);
-        return new Transcript.Question(
-                body.has("messages") ? Transcript.CHAT : Transcript.COMPLETION,
+        return new AnswerTranscript.Question(
+                body.has("messages") ? AnswerTranscript.CHAT : AnswerTranscript.COMPLETION,
                 ByteBuffer.wrap(JsonMapper.shared().writeValueAsBytes(body)));
     }
 
@@ -168,12 +168,12 @@ public final class KeptRoutes {
         }
         boolean looksHere = models.pictures().isForwarded(request)
                 || shelf.find(id, user) instanceof KeptAnswer own && !own.replica.isStale();
-        (looksHere ? Future.succeededFuture(Map.<NodeId, CopyReply>of()) : standbys.askAll(id + "/copy", user))
+        (looksHere ? Future.succeededFuture(Map.<NodeId, AnswerReplicationReply>of()) : standbys.askAll(id + "/copy", user))
                 .compose(others -> serve(request, shelf.find(id, user), others))
                 .onFailure(request::fail);
     }
 
-    private Future<?> serve(RoutingContext request, @Nullable KeptAnswer own, Map<NodeId, CopyReply> others) {
+    private Future<?> serve(RoutingContext request, @Nullable KeptAnswer own, Map<NodeId, AnswerReplicationReply> others) {
         Optional<NodeId> best = others.entrySet().stream()
                 .filter(each -> own == null ? worth(each.getValue()) >= 0 : worth(each.getValue()) >= LIVE)
                 .max(Comparator.comparingLong(each -> worth(each.getValue())))
@@ -186,7 +186,7 @@ public final class KeptRoutes {
             return Future.succeededFuture();
         }
         List<String> keepers = others.keySet().stream()
-                .filter(each -> others.get(each) instanceof CopyReply.Withheld)
+                .filter(each -> others.get(each) instanceof AnswerReplicationReply.Withheld)
                 .map(askers::nameOf)
                 .sorted()
                 .toList();
@@ -200,12 +200,12 @@ public final class KeptRoutes {
     }
 
     /** Orders machines by what a client would get there. It is negative for nothing. */
-    private static long worth(CopyReply reply) {
+    private static long worth(AnswerReplicationReply reply) {
         return switch (reply) {
-            case CopyReply.Stopped() -> Long.MAX_VALUE;
-            case CopyReply.Whole _ -> Long.MAX_VALUE - 1;
-            case CopyReply.Unfinished other -> (other.writes() || other.follows() ? LIVE : 0) + other.reach() + 1;
-            case CopyReply.Taken _, CopyReply.Unknown _, CopyReply.Withheld _ -> -1;
+            case AnswerReplicationReply.Stopped() -> Long.MAX_VALUE;
+            case AnswerReplicationReply.Whole _ -> Long.MAX_VALUE - 1;
+            case AnswerReplicationReply.Unfinished other -> (other.writes() || other.follows() ? LIVE : 0) + other.reach() + 1;
+            case AnswerReplicationReply.Taken _, AnswerReplicationReply.Unknown _, AnswerReplicationReply.Withheld _ -> -1;
         };
     }
 
@@ -214,9 +214,9 @@ public final class KeptRoutes {
         String id = id(request);
         String user = models.pictures().user(request);
         if (shelf.find(id, Users.who(user)) instanceof KeptAnswer known) {
-            copies.feed(known, new ReplicaInput.Stop());
+            copies.feed(known, new AnswerReplicaInput.Stop());
         } else {
-            add(id, user, Transcript.Question.NONE, AnswerOrigin.ANY, new ReplicaInput.Stop());
+            add(id, user, AnswerTranscript.Question.NONE, AnswerRequestContext.ANY, new AnswerReplicaInput.Stop());
         }
         if (!models.pictures().isForwarded(request)) {
             standbys.tellAll(id + "/stop", user);
@@ -230,28 +230,28 @@ public final class KeptRoutes {
             throw ApiException.of(403, "permission_error", "only the swarm's machines send copies of answers");
         }
         try {
-            var received = new ReplicaInput.Received(from, CopyMessage.read(message.getBytes()));
-            CopyReply reply = receive(id(request), models.pictures().user(request), received);
+            var received = new AnswerReplicaInput.Received(from, AnswerReplicationRequest.read(message.getBytes()));
+            AnswerReplicationReply reply = receive(id(request), models.pictures().user(request), received);
             Replies.write(request, 200, CopyReplies.write(reply));
         } catch (MalformedException wrong) {
             throw ApiException.refused("that is no copy of an answer: " + wrong.getMessage());
         }
     }
 
-    private CopyReply receive(String id, String user, ReplicaInput.Received received) {
+    private AnswerReplicationReply receive(String id, String user, AnswerReplicaInput.Received received) {
         if (shelf.find(id, user) instanceof KeptAnswer known) {
             return copies.receive(known, received);
         }
         if (shelf.find(id, Users.who(user)) != null) {
-            return new CopyReply.Withheld();
+            return new AnswerReplicationReply.Withheld();
         }
-        if (!(received.message() instanceof CopyMessage.Push push)
+        if (!(received.message() instanceof AnswerReplicationRequest.Push push)
                 || !push.delta().isSnapshot()) {
-            return new CopyReply.Unknown();
+            return new AnswerReplicationReply.Unknown();
         }
-        AnswerOrigin origin =
-                push.origin() instanceof AnswerOrigin sent ? sent : askers.originNow(OptionalLong.empty());
-        add(id, user, Transcript.Question.NONE, origin, received);
-        return new CopyReply.Taken();
+        AnswerRequestContext origin =
+                push.origin() instanceof AnswerRequestContext sent ? sent : askers.originNow(OptionalLong.empty());
+        add(id, user, AnswerTranscript.Question.NONE, origin, received);
+        return new AnswerReplicationReply.Taken();
     }
 }

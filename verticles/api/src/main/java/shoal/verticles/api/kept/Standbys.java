@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.CopyMessage;
-import shoal.codec.internal.kept.CopyReply;
+import shoal.codec.internal.kept.AnswerReplicationRequest;
+import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.routing.Pictures;
@@ -43,7 +43,7 @@ record Standbys(Peers peers, String cluster, Pictures pictures) {
                         .distinct()
                         .sorted()
                         .toList())
-                .compose(all -> all.size() <= CopyMessage.COPIES
+                .compose(all -> all.size() <= AnswerReplicationRequest.COPIES
                         ? Future.succeededFuture(all)
                         : pictures.whole(false)
                                 .map(swarm -> all.stream()
@@ -55,7 +55,7 @@ record Standbys(Peers peers, String cluster, Pictures pictures) {
     }
 
     /** @param path below {@link KeptRoutes#PATH} @param givenUp ends the call when it succeeds */
-    Future<CopyReply> send(NodeId machine, String path, String user, CopyMessage message, Future<Void> givenUp) {
+    Future<AnswerReplicationReply> send(NodeId machine, String path, String user, AnswerReplicationRequest message, Future<Void> givenUp) {
         byte[] body = message.toBytes();
         if (body.length > Frame.DoorAsk.MAX_BODY_BYTES) {
             return Future.failedFuture("it is too large");
@@ -70,16 +70,16 @@ record Standbys(Peers peers, String cluster, Pictures pictures) {
         Future<Void> never = Promise.<Void>promise().future();
         connected()
                 .onSuccess(
-                        all -> all.forEach(machine -> send(machine, path, user, new CopyMessage.Probe(false), never)));
+                        all -> all.forEach(machine -> send(machine, path, user, new AnswerReplicationRequest.Probe(false), never)));
     }
 
     /** Sends each a probe, and completes with the replies that come in time. */
-    Future<Map<NodeId, CopyReply>> askAll(String path, String user) {
-        Map<NodeId, CopyReply> replies = new TreeMap<>();
+    Future<Map<NodeId, AnswerReplicationReply>> askAll(String path, String user) {
+        Map<NodeId, AnswerReplicationReply> replies = new TreeMap<>();
         Future<Void> deadline = peers.vertx().timer(AnswerReplica.PROBE.toMillis());
         return connected()
                 .compose(all -> Future.join(all.stream()
-                        .map(machine -> send(machine, path, user, new CopyMessage.Probe(false), deadline)
+                        .map(machine -> send(machine, path, user, new AnswerReplicationRequest.Probe(false), deadline)
                                 .map(reply -> replies.put(machine, reply)))
                         .toList()))
                 .transform(_ -> Future.succeededFuture(replies));

@@ -11,7 +11,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.residency.ServingNodes;
+import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.internal.serving.RequestQueue;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Runner;
@@ -50,7 +50,7 @@ public final class RequestQueues {
     }
 
     private void heard(Runner runner) {
-        ServingNodes nodes = ServingNodes.of(runner);
+        ModelServingNodes nodes = ModelServingNodes.of(runner);
         if (!nodes.placed().isEmpty() && runner.card() instanceof CoordinatorCard card) {
             Integer before = pipelines.put(card.file(), nodes.pipelines());
             RequestQueue<Promise<Void>> queue = queues.get(new Key(Work.JOBS, card.file()));

@@ -9,22 +9,22 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerOrigin;
+import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.ReplicaInput;
-import shoal.codec.internal.kept.Transcript;
+import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.verticles.api.http.ApiException;
 
 final class AnswerShelfTest {
     private final AnswerShelf shelf = new AnswerShelf(100_000, _ -> {});
 
     private KeptAnswer begin(String id, String user, int questionBytes) {
-        var question = new Transcript.Question(Transcript.CHAT, ByteBuffer.allocate(questionBytes));
+        var question = new AnswerTranscript.Question(AnswerTranscript.CHAT, ByteBuffer.allocate(questionBytes));
         return shelf.add(new KeptAnswer(
-                id, user, new AnswerReplica(NodeId.ofPublicKey(new byte[1]), question, AnswerOrigin.ANY)));
+                id, user, new AnswerReplica(NodeId.ofPublicKey(new byte[1]), question, AnswerRequestContext.ANY)));
     }
 
-    private void change(KeptAnswer answer, ReplicaInput... inputs) {
+    private void change(KeptAnswer answer, AnswerReplicaInput... inputs) {
         List.of(inputs).forEach(input -> answer.replica.handle(input, 0));
         shelf.count(answer);
     }
@@ -32,9 +32,9 @@ final class AnswerShelfTest {
     private void finish(String id, String user, int letters) {
         change(
                 begin(id, user, 0),
-                new ReplicaInput.Begin(),
-                new ReplicaInput.Wrote(Transcript.Growth.ofText("", "a".repeat(letters))),
-                new ReplicaInput.Ended(new Transcript.End("{}", true)));
+                new AnswerReplicaInput.Begin(),
+                new AnswerReplicaInput.Wrote(AnswerTranscript.Growth.ofText("", "a".repeat(letters))),
+                new AnswerReplicaInput.Ended(new AnswerTranscript.End("{}", true)));
     }
 
     private List<String> keptAfter(Duration time) {
@@ -73,7 +73,7 @@ final class AnswerShelfTest {
     void answersThatEndGiveTheirPlacesBack() {
         finish("awaited", "ann", 1_000);
         for (int i = 0; i < 4_000; i++) {
-            change(begin("a" + i, "ann", 30_000), new ReplicaInput.Stop());
+            change(begin("a" + i, "ann", 30_000), new AnswerReplicaInput.Stop());
         }
         List<String> kept = keptAfter(Duration.ZERO);
         assertEquals(List.of("awaited", "a3999"), List.of(kept.getFirst(), kept.getLast()));

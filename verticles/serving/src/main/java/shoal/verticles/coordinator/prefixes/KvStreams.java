@@ -13,7 +13,7 @@ import shoal.bridge.kernel.SumOrder;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.serving.KvNetwork;
+import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.internal.wire.Extension;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineInput;
@@ -55,7 +55,7 @@ public final class KvStreams {
                         all.stream().collect(Collectors.toMap(PeerConnection::id, peer -> peer, (_, later) -> later))));
     }
 
-    public KvNetwork open() {
+    public KvTransport open() {
         return new Network();
     }
 
@@ -67,9 +67,9 @@ public final class KvStreams {
                 .forEach(node -> open().ask(node.id(), purge.toFrame()));
     }
 
-    private final class Network implements KvNetwork {
+    private final class Network implements KvTransport {
         private final Map<Long, Future<FrameStream>> streams = new HashMap<>();
-        private final ArrayDeque<KvNetwork.Reply> replies = new ArrayDeque<>();
+        private final ArrayDeque<KvTransport.Reply> replies = new ArrayDeque<>();
         private long questions;
 
         @Override
@@ -123,7 +123,7 @@ public final class KvStreams {
         private void hear(long number, Frame frame) {
             context.runOnContext(_ -> {
                 if ((KvMessage.isIn(frame) ? streams.get(number) : streams.remove(number)) != null) {
-                    replies.add(new KvNetwork.Reply(number, frame));
+                    replies.add(new KvTransport.Reply(number, frame));
                     driver.feedNow(new EngineInput.Tick());
                 }
             });
@@ -137,7 +137,7 @@ public final class KvStreams {
         }
 
         @Override
-        public Queue<KvNetwork.Reply> replies() {
+        public Queue<KvTransport.Reply> replies() {
             return replies;
         }
     }

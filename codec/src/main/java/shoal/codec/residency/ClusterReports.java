@@ -1,0 +1,110 @@
+package shoal.codec.residency;
+
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import shoal.codec.base.NodeId;
+
+/**
+ * The reports of the machines that answer, and what follows from them for loading.
+ *
+ * @param reports this machine's own among them
+ * @param coordinators the machines that may coordinate, in the order in which they become the steward
+ */
+record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, List<NodeId> coordinators) {
+    record Dated(Report report, long nanos) {}
+
+    Stream<Report> all() {
+        return reports.values().stream().map(Dated::report);
+    }
+
+    /** The leader comes before an older machine that serves alone. A machine speaks for its own coordinators alone. */
+    Stream<CoordinatorCard> cards() {
+        return coordinators.stream()
+                .filter(reports::containsKey)
+                .flatMap(id -> Objects.requireNonNull(reports.get(id)).report().runners().values().stream()
+                        .filter(runner -> runner.card() instanceof CoordinatorCard card
+                                && card.coordinator().equals(id)))
+                .sorted(Comparator.comparing(Runner::replica))
+                .map(runner -> Objects.requireNonNull(runner.card()));
+    }
+
+    long memoryBytes() {
+        return all().mapToLong(Report::memoryBytes).sum();
+    }
+
+    /** Those of an earlier load of the model are left out. */
+    Map<NodeId, Runner> runners(Load load) {
+        var found = new LinkedHashMap<NodeId, Runner>();
+        for (NodeId id : coordinators) {
+            if (reports.get(id) instanceof Dated(Report report, long _)
+                    && report.echo(load).isPresent()
+                    && report.runners().get(load.file()) instanceof Runner runner) {
+                found.put(id, runner);
+            }
+        }
+        return found;
+    }
+
+    /** The coordinator that says most about the model. */
+    Runner foremost(Load load) {
+        return runners(load).values().stream()
+                .min(Comparator.comparing(Runner::state).thenComparing(Runner::replica))
+                .orElse(Runner.STARTING);
+    }
+
+    /** An older machine that serves alone only finishes its answers, and does not count. */
+    boolean hasReadyLeader(Load load) {
+        return runners(load).values().stream()
+                .anyMatch(runner -> runner.state() == Runner.State.READY && !runner.replica());
+    }
+
+    private Stream<Demand> demands(String file) {
+        return all().flatMap(report -> Stream.ofNullable(report.demands().get(file)));
+    }
+
+    int running(String file) {
+        return demands(file)
+                .flatMap(demand -> demand.running().values().stream())
+                .mapToInt(count -> count)
+                .sum();
+    }
+
+    boolean isBusy(String file) {
+        return running(file) > 0
+                || all().anyMatch(report -> report.runners().get(file) instanceof Runner runner && runner.busy());
+    }
+
+    /** {@link Long#MAX_VALUE} if no request waits for it. */
+    long waitsSinceNanos(String file) {
+        long since = Long.MAX_VALUE;
+        for (Dated each : reports.values()) {
+            if (each.report().demands().get(file) instanceof Demand demand && demand.waitedMillis() >= 0) {
+                since = Math.min(
+                        since,
+                        each.nanos() - Duration.ofMillis(demand.waitedMillis()).toNanos());
+            }
+        }
+        return since;
+    }
+
+    boolean isAwaited(String file) {
+        return waitsSinceNanos(file) != Long.MAX_VALUE;
+    }
+
+    boolean isPinned(String file) {
+        return models.get(file) instanceof Loadable model && model.pinned();
+    }
+
+    boolean isKept(String file) {
+        return models.get(file) instanceof Loadable model && model.kept();
+    }
+
+    String name(String file) {
+        return models.get(file) instanceof Loadable model ? model.name() : file;
+    }
+}
