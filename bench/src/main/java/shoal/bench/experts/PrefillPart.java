@@ -24,7 +24,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ConsoleLog;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.LocalSwarm;
@@ -61,7 +61,7 @@ final class PrefillPart implements Part {
                 .ints((setup.tiny() ? TINY_TOKENS : TOKENS) + 1, 3, 500)
                 .toArray();
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1).setPreferNativeTransport(true));
-        QuicEndpoint client = Blocking.await(QuicEndpoint.open(
+        QuicEndpoint client = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "bench", QuicEndpoint.PROTOCOL)));
@@ -89,7 +89,7 @@ final class PrefillPart implements Part {
                 }
             }
         } finally {
-            Blocking.close(client, vertx);
+            BlockingWait.close(client, vertx);
         }
         report.note(
                 "The weak asker has one thread and the Java kernels, as a machine without the native library has."

@@ -23,23 +23,23 @@ import shoal.codec.models.ModelList;
 import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.entrance.Entrance;
-import shoal.verticles.api.generation.Generator;
-import shoal.verticles.api.http.Access;
+import shoal.verticles.api.generation.GenerationService;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.ErrorForm;
-import shoal.verticles.api.http.Failures;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.KeepAlive;
-import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.PacedRequests;
+import shoal.verticles.api.http.ErrorFormat;
+import shoal.verticles.api.http.FailureHandler;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.KeepAliveTimer;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.RequestBurstPacer;
 import shoal.verticles.api.http.RequestBudget;
 import shoal.verticles.api.http.RequestSpans;
-import shoal.verticles.api.http.RouteRights;
-import shoal.verticles.api.http.Visitors;
-import shoal.verticles.api.kept.Askers;
-import shoal.verticles.api.kept.KeptRoutes;
+import shoal.verticles.api.http.RoutePermissions;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
+import shoal.verticles.api.kept.KeptAnswerPermissions;
+import shoal.verticles.api.kept.KeptAnswerRoutes;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
-import shoal.verticles.api.ollama.ModelRoutes;
+import shoal.verticles.api.ollama.ModelAdminRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
 import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.page.CopyRoutes;
@@ -48,15 +48,15 @@ import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.api.page.PeerRoute;
 import shoal.verticles.api.page.PeopleRoutes;
 import shoal.verticles.api.page.SwarmFeed;
-import shoal.verticles.api.requests.OpenRequests;
-import shoal.verticles.api.requests.RequestRoutes;
-import shoal.verticles.api.routing.Meter;
+import shoal.verticles.api.requests.InFlightRequests;
+import shoal.verticles.api.requests.RequestAdminRoutes;
+import shoal.verticles.api.routing.TokenQuotaMeter;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.OnDemand;
-import shoal.verticles.api.routing.OwnCoordinator;
-import shoal.verticles.api.routing.Pictures;
-import shoal.verticles.api.routing.ProxyClient;
-import shoal.verticles.api.routing.ProxyServer;
+import shoal.verticles.api.routing.OnDemandModelLoader;
+import shoal.verticles.api.routing.LocalJobSubmitter;
+import shoal.verticles.api.routing.ClusterStateView;
+import shoal.verticles.api.routing.CoordinatorProxyClient;
+import shoal.verticles.api.routing.CoordinatorProxyServer;
 import shoal.verticles.api.routing.RequestQueues;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -90,7 +90,7 @@ public final class ApiVerticle extends VerticleBase {
     private boolean hasRoster;
     private @Nullable PeopleBook people;
     private @Nullable SwarmBook book;
-    private final OpenRequests requests = new OpenRequests();
+    private final InFlightRequests requests = new InFlightRequests();
     private @Nullable ShardStore store;
     private Supplier<ModelList> listed = () -> new ModelList(List.of());
 
@@ -99,7 +99,7 @@ public final class ApiVerticle extends VerticleBase {
 
     /** @param key that clients must send, or null if any client may ask */
     public ApiVerticle(Environment environment, Peers endpoint, CommandBus bus, Profile profile, @Nullable String key) {
-        this(environment, endpoint, bus, profile, key, KeepAlive.INTERVAL);
+        this(environment, endpoint, bus, profile, key, KeepAliveTimer.INTERVAL);
     }
 
     ApiVerticle(
@@ -170,13 +170,13 @@ public final class ApiVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         var metrics = new ApiMetrics();
-        var own = new OwnCoordinator(bus, metrics);
-        var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, requests, metrics)
+        var own = new LocalJobSubmitter(bus, metrics);
+        var inner = new CoordinatorProxyServer(vertx, endpoint, profile, key, () -> port, own, requests, metrics)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
         bus.answerLocally(Addresses.INTAKE, intake -> requests.steer(vertx, intake));
-        var visitors = new Visitors(vertx, Visitors.PATIENCE);
-        var router = new PacedRequests(vertx, routes(inner, own, metrics, visitors));
+        var visitors = new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE);
+        var router = new RequestBurstPacer(vertx, routes(inner, own, metrics, visitors));
         return listen(
                         visitors.server(new HttpServerOptions(), settings.isLoopback())
                                 .requestHandler(router),
@@ -224,27 +224,27 @@ public final class ApiVerticle extends VerticleBase {
         return mounted;
     }
 
-    private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics, Visitors visitors) {
-        var access = new Access(settings, entrance);
-        var keys = new Keys(environment.localSecret(), access, key, people);
+    private Router routes(CoordinatorProxyServer inner, LocalJobSubmitter own, ApiMetrics metrics, AnonymousConnectionLimiter visitors) {
+        var access = new OriginPolicy(settings, entrance);
+        var keys = new ApiKeyAuthenticator(environment.localSecret(), access, key, people);
 
-        var pictures = new Pictures(bus, inner, hasRoster);
-        var bodies = new JsonBodies(vertx, pictures::user);
-        var proxy = new ProxyClient(
-                endpoint, pictures, own, metrics, profile.cluster().name());
+        var clusterView = new ClusterStateView(bus, inner, hasRoster);
+        var bodies = new JsonBodyParser(vertx, clusterView::user);
+        var proxy = new CoordinatorProxyClient(
+                endpoint, clusterView, own, metrics, profile.cluster().name());
         var models = new ModelRouter(
                 bodies,
-                pictures,
+                clusterView,
                 proxy,
                 own,
-                new OnDemand(vertx, bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
-                new Meter(people),
+                new OnDemandModelLoader(vertx, bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
+                new TokenQuotaMeter(people),
                 requests,
                 new RequestQueues(vertx, bus, queueing, metrics));
-        var generator = new Generator(vertx, bodies, models, metrics, keepAlive);
+        var generator = new GenerationService(vertx, bodies, models, metrics, keepAlive);
         var openAi = new OpenAiRoutes(models, generator);
-        var kept = new KeptRoutes(
-                endpoint, profile.cluster().name(), openAi, bodies, metrics, tracer, new Askers(book, people));
+        var kept = new KeptAnswerRoutes(
+                endpoint, profile.cluster().name(), openAi, bodies, metrics, tracer, new KeptAnswerPermissions(book, people));
         atStop.add(kept::close);
         if (people != null) {
             atStop.add(people.onChange(() -> context.runOnContext(_ -> {
@@ -255,7 +255,7 @@ public final class ApiVerticle extends VerticleBase {
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);
         router.route().handler(visitors::check).handler(access::checkHost).handler(access::checkOrigin);
-        var rights = new RouteRights(environment.localSecret(), keys, visitors, settings);
+        var rights = new RoutePermissions(environment.localSecret(), keys, visitors, settings);
         rights.guard(router);
         int guards = router.getRoutes().size();
         router.get("/health")
@@ -273,10 +273,10 @@ public final class ApiVerticle extends VerticleBase {
             router.post().handler(new RequestSpans(tracer, traced));
         }
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
-        router.post().handler(JsonBodies::requireType);
-        var budget = new RequestBudget(pictures::user);
+        router.post().handler(JsonBodyParser::requireType);
+        var budget = new RequestBudget(clusterView::user);
         router.post().handler(budget::reserve);
-        router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_IMAGES));
+        router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodyParser.MAX_WITH_IMAGES));
         router.post().handler(budget::settle);
 
         kept.mount(router, keepAlive);
@@ -286,25 +286,25 @@ public final class ApiVerticle extends VerticleBase {
         new LlamaCppRoutes(models, generator, coordinating.get().coordinator().sequences()).mount(router);
         new EmbeddingRoutes(models, bodies, metrics).mount(router);
         new ExpertPredictorRoutes(models).mount(router);
-        new ModelRoutes(environment.localSecret(), bus, bodies, rights, hasRoster).mount(router);
+        new ModelAdminRoutes(environment.localSecret(), bus, bodies, rights, hasRoster).mount(router);
         router.get("/v1/shoal/catalogue").handler(new CatalogueRoute(vertx, bus)::answer);
         router.post("/v1/shoal/documents").handler(generator.documents()::answer);
 
         status.mount(router);
-        new RequestRoutes(endpoint, bus, bodies, book, requests).mount(router);
+        new RequestAdminRoutes(endpoint, bus, bodies, book, requests).mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
-        peerRoute.mount(router, pictures);
-        new CopyRoutes(bus, store, listed, pictures, profile).mount(router, peerRoute, bodies);
+        peerRoute.mount(router, clusterView);
+        new CopyRoutes(bus, store, listed, clusterView, profile).mount(router, peerRoute, bodies);
         new MemberRoutes(bus, bodies, rights, profile, hasRoster).mount(router);
         mounted = router.getRoutes().subList(guards, router.getRoutes().size());
         mounted.stream()
                 .filter(route -> route.getPath() != null && route.isExactPath())
                 .forEach(route -> traced.add(route.getPath()));
-        router.route().handler(request -> request.fail(RouteRights.unknown(request.request())));
+        router.route().handler(request -> request.fail(RoutePermissions.unknown(request.request())));
 
-        router.route("/v1/messages*").failureHandler(new Failures(AnthropicRoutes::error, metrics));
-        router.route("/api/*").failureHandler(new Failures(OllamaRoutes::error, metrics));
-        router.route().failureHandler(new Failures(ErrorForm.OPENAI, metrics));
+        router.route("/v1/messages*").failureHandler(new FailureHandler(AnthropicRoutes::error, metrics));
+        router.route("/api/*").failureHandler(new FailureHandler(OllamaRoutes::error, metrics));
+        router.route().failureHandler(new FailureHandler(ErrorFormat.OPENAI, metrics));
         return router;
     }
 }

@@ -7,11 +7,11 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.forecast.Forecast;
-import shoal.verticles.forecast.ModelNeeds;
-import shoal.verticles.forecast.Pick;
+import shoal.verticles.forecast.PlacementForecast;
+import shoal.verticles.forecast.ModelRequirements;
+import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.node.ArrayNode;
@@ -19,7 +19,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** The short names that can be pulled: first those that fit this swarm, and the smallest first. One event loop. */
 final class CatalogueRoute {
-    private record Offer(Catalogue.Entry entry, @Nullable Forecast forecast) {}
+    private record Offer(Catalogue.Entry entry, @Nullable PlacementForecast forecast) {}
 
     private final Vertx vertx;
     private final CommandBus bus;
@@ -37,32 +37,32 @@ final class CatalogueRoute {
             // The first use reads the catalogue from the jar.
             latest = vertx.executeBlocking(
                             () -> Catalogue.entries().stream()
-                                    .map(ModelNeeds::of)
+                                    .map(ModelRequirements::of)
                                     .toList(),
                             false)
                     .compose(this::survey)
                     .compose(swarm -> vertx.executeBlocking(() -> list(swarm.orElse(null)), false));
         }
-        latest.onFailure(request::fail).onSuccess(json -> Replies.write(request, 200, json));
+        latest.onFailure(request::fail).onSuccess(json -> JsonResponses.write(request, 200, json));
     }
 
     /** A role knows no members, and a machine that is still starting takes no orders. The names are of use all the same. */
-    private Future<Optional<SwarmCapacity>> survey(List<ModelNeeds> models) {
+    private Future<Optional<SwarmCapacity>> survey(List<ModelRequirements> models) {
         return bus.give(SwarmCapacity.order(models))
                 .map(told -> Optional.of(SwarmCapacity.of(told)))
                 .otherwise(Optional.empty());
     }
 
     private static ObjectNode list(@Nullable SwarmCapacity swarm) {
-        ObjectNode json = Replies.object();
+        ObjectNode json = JsonResponses.object();
         ArrayNode models = json.putArray("models");
         if (swarm != null) {
-            Pick.of(swarm).stream().map(Pick::toJson).forEach(json.putArray("picks")::add);
+            ModelRecommendation.of(swarm).stream().map(ModelRecommendation::toJson).forEach(json.putArray("picks")::add);
         }
         Catalogue.entries().stream()
-                .map(entry -> new Offer(entry, swarm == null ? null : swarm.forecast(ModelNeeds.of(entry))))
+                .map(entry -> new Offer(entry, swarm == null ? null : swarm.forecast(ModelRequirements.of(entry))))
                 .sorted(Comparator.comparing(
-                                (Offer offer) -> offer.forecast() instanceof Forecast known && !known.fits())
+                                (Offer offer) -> offer.forecast() instanceof PlacementForecast known && !known.fits())
                         .thenComparingLong(offer -> offer.entry().size()))
                 .forEach(offer -> {
                     ObjectNode model = models.addObject()
@@ -71,7 +71,7 @@ final class CatalogueRoute {
                             .put("licence", offer.entry().licence())
                             .put("embeds", offer.entry().embeds());
                     offer.entry().capabilities().forEach(model.putArray("capabilities")::add);
-                    if (offer.forecast() instanceof Forecast forecast) {
+                    if (offer.forecast() instanceof PlacementForecast forecast) {
                         model.put("fit", forecast.where())
                                 .put("speed", forecast.speed())
                                 .setAll(forecast.toJson());

@@ -10,10 +10,10 @@ import shoal.codec.expert.GatekeeperTraining;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.ProxyServer;
+import shoal.verticles.api.routing.CoordinatorProxyServer;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
@@ -32,7 +32,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
                 .require(model)
                 .ask(Addresses.ANNOUNCE_PROMPT, new Local.AnnouncePrompt(text(body)))
                 // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
-                .map(told -> ProxyServer.asksOnly(request.request()) || isOfPerson(request)
+                .map(told -> CoordinatorProxyServer.asksOnly(request.request()) || isOfPerson(request)
                         ? new Local.ExpertPredictorReport(
                                 Map.of("paging", told.report().getOrDefault("paging", false)))
                         : told)
@@ -41,10 +41,10 @@ record ExpertPredictorRoutes(ModelRouter models) {
 
     /** The body of a completion or of a chat will do. */
     private static String text(ObjectNode body) {
-        if (!Fields.isGiven(body.path("messages"))) {
-            return Fields.text(body, "", "prompt");
+        if (!RequestFields.isGiven(body.path("messages"))) {
+            return RequestFields.text(body, "", "prompt");
         }
-        return Fields.list(body, "messages").stream()
+        return RequestFields.list(body, "messages").stream()
                 .map(message -> message.path("content"))
                 .flatMap(content ->
                         content.isArray() ? content.valueStream().map(part -> part.path("text")) : Stream.of(content))
@@ -60,10 +60,10 @@ record ExpertPredictorRoutes(ModelRouter models) {
                     "permission_error",
                     "the gatekeeper tells of others' prompts, so a person's key does not open it. Run shoal gatekeeper on the owner's machine");
         }
-        Integer clusters = Fields.flag(body, "train")
-                ? Fields.whole(body, "clusters", 0, 0, GatekeeperTraining.MOST_CLUSTERS)
+        Integer clusters = RequestFields.flag(body, "train")
+                ? RequestFields.whole(body, "clusters", 0, 0, GatekeeperTraining.MOST_CLUSTERS)
                 : null;
-        if (clusters != null && ProxyServer.asksOnly(request.request())) {
+        if (clusters != null && CoordinatorProxyServer.asksOnly(request.request())) {
             throw ApiException.of(
                     403,
                     "permission_denied",
@@ -76,10 +76,10 @@ record ExpertPredictorRoutes(ModelRouter models) {
     }
 
     private boolean isOfPerson(RoutingContext request) {
-        return Users.isPerson(models.pictures().user(request));
+        return Users.isPerson(models.clusterView().user(request));
     }
 
     private static void write(RoutingContext request, Local.ExpertPredictorReport told) {
-        Replies.write(request, 200, JsonMapper.shared().valueToTree(told.report()));
+        JsonResponses.write(request, 200, JsonMapper.shared().valueToTree(told.report()));
     }
 }

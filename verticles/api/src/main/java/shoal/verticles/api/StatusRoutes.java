@@ -19,9 +19,9 @@ import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -37,7 +37,7 @@ import tools.jackson.databind.node.ObjectNode;
  * @param coordinating the profile of this machine's coordinators, which follows the roster
  */
 record StatusRoutes(
-        CommandBus bus, JsonBodies bodies, ModelRouter models, ApiMetrics counts, Supplier<Profile> coordinating) {
+        CommandBus bus, JsonBodyParser bodies, ModelRouter models, ApiMetrics counts, Supplier<Profile> coordinating) {
     void mount(Router router) {
         router.get("/v1/shoal/nodes").handler(this::nodes);
         router.get("/v1/shoal/loads").handler(this::loads);
@@ -50,7 +50,7 @@ record StatusRoutes(
     /** The coordinator that leads the request's model answers, and else the one here, or any. */
     private void atCoordinator(RoutingContext request, Function<CommandBus, Future<?>> answer) {
         String name = request.request().getParam("model", "");
-        models.pictures()
+        models.clusterView()
                 .about(request, name)
                 .compose(swarm -> {
                     SwarmPicture.Overview model = swarm.overview(name);
@@ -67,7 +67,7 @@ record StatusRoutes(
                                     ? Future.succeededFuture()
                                     : here == null
                                             ? Future.failedFuture(ApiException.notReady(
-                                                    models.pictures().spell(model.trouble())))
+                                                    models.clusterView().spell(model.trouble())))
                                             : answer.apply(here).mapEmpty());
                 })
                 .onFailure(request::fail);
@@ -77,18 +77,18 @@ record StatusRoutes(
         atCoordinator(
                 request,
                 here -> here.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
-                        .onSuccess(state -> Replies.write(
+                        .onSuccess(state -> JsonResponses.write(
                                 request,
                                 200,
                                 withCoordinator(
-                                        withPrompts(SwarmPages.nodes(state, models.pictures()), state, request),
+                                        withPrompts(ClusterInfoRoutes.nodes(state, models.clusterView()), state, request),
                                         state.leads() ? models.proxy().own() : null))));
     }
 
     /** A person's prompts are shown to that person alone. */
     private ObjectNode withPrompts(ObjectNode json, Local.SwarmState state, RoutingContext request) {
         ArrayNode prompts = json.putArray("prompts");
-        String user = models.pictures().user(request);
+        String user = models.clusterView().user(request);
         state.prompts().stream()
                 .filter(prompt -> Users.mayRead(user, prompt.user()))
                 .forEach(prompt -> prompts.addObject()
@@ -102,7 +102,7 @@ record StatusRoutes(
         if (leader != null) {
             json.putObject("coordinator")
                     .put("id", leader.toHex())
-                    .put("name", models.pictures().nameOf(leader));
+                    .put("name", models.clusterView().nameOf(leader));
         }
         return json;
     }
@@ -111,48 +111,48 @@ record StatusRoutes(
         if (!models.demand().isOn()) {
             throw ApiException.notFound("a coordinator's role keeps its model loaded; shoal up loads models on demand");
         }
-        models.pictures()
+        models.clusterView()
                 .whole(false)
-                .compose(models.pictures()::withUses)
+                .compose(models.clusterView()::withUses)
                 .onFailure(request::fail)
                 .onSuccess(swarm -> {
-                    ObjectNode json = Replies.object();
+                    ObjectNode json = JsonResponses.object();
                     json.putArray("models")
                             .addAll(swarm.loads().stream().map(this::load).toList());
-                    Replies.write(request, 200, json);
+                    JsonResponses.write(request, 200, json);
                 });
     }
 
     private ObjectNode load(ModelState state) {
-        Optional<SwarmModel> model = models.pictures().stored(state.file());
-        ObjectNode json = Replies.object()
+        Optional<SwarmModel> model = models.clusterView().stored(state.file());
+        ObjectNode json = JsonResponses.object()
                 .put("name", model.map(SwarmModel::name).orElse(state.file()))
                 .put("state", state.phase().name().toLowerCase(Locale.ROOT))
-                .put("reason", models.pictures().spell(state.reason()))
+                .put("reason", models.clusterView().spell(state.reason()))
                 .put(
                         "size",
                         model.map(SwarmModel::facts).map(ModelFacts::sizeBytes).orElse(0L))
                 .put("requests", state.running())
                 .put("expires_in", state.expiresIn() instanceof Duration left ? Long.valueOf(left.toSeconds()) : null);
         state.nodes().stream()
-                .map(id -> models.pictures().spell(id.toShortHex()))
+                .map(id -> models.clusterView().spell(id.toShortHex()))
                 .forEach(json.putArray("machines")::add);
         state.replicas().stream()
-                .map(id -> models.pictures().spell(id.toShortHex()))
+                .map(id -> models.clusterView().spell(id.toShortHex()))
                 .forEach(json.putArray("replicas")::add);
         return json;
     }
 
     private void plan(RoutingContext request) {
-        Local.AskPlan wish = SwarmPages.askPlan(request);
+        Local.AskPlan wish = ClusterInfoRoutes.askPlan(request);
         atCoordinator(
                 request,
                 here -> here.ask(Addresses.PLAN, wish)
-                        .onSuccess(plan -> Replies.write(request, 200, SwarmPages.plan(plan))));
+                        .onSuccess(plan -> JsonResponses.write(request, 200, ClusterInfoRoutes.plan(plan))));
     }
 
     private void proof(RoutingContext request) {
-        if (Keys.personOf(request) != null) { // Its tokens would pass a daily limit by.
+        if (ApiKeyAuthenticator.personOf(request) != null) { // Its tokens would pass a daily limit by.
             throw ApiException.of(
                     403,
                     "permission_error",
@@ -163,14 +163,14 @@ record StatusRoutes(
                 here -> bodies.read(request)
                         .compose(body -> here.ask(
                                 Addresses.PROOF,
-                                SwarmPages.askProof(body, models.pictures().user(request))))
-                        .onSuccess(proof -> Replies.write(request, 200, SwarmPages.proof(proof))));
+                                ClusterInfoRoutes.askProof(body, models.clusterView().user(request))))
+                        .onSuccess(proof -> JsonResponses.write(request, 200, ClusterInfoRoutes.proof(proof))));
     }
 
     private Future<?> evidence(RoutingContext request) {
         Profile profile = coordinating.get();
         String node = request.pathParam("node");
-        if (!profile.audit().publish() || Users.isPerson(models.pictures().user(request))) {
+        if (!profile.audit().publish() || Users.isPerson(models.clusterView().user(request))) {
             throw ApiException.of(
                     403,
                     "permission_error",
@@ -197,26 +197,26 @@ record StatusRoutes(
     /** @param isClient false for a stranger, who learns no name of a machine or a model */
     void health(RoutingContext request, boolean isClient) {
         if (!models.isOpen()) {
-            Replies.write(
+            JsonResponses.write(
                     request,
                     503,
-                    Replies.object()
+                    JsonResponses.object()
                             .put("status", "not ready")
                             .put("reason", "this machine is shutting down or restarting"));
             return;
         }
-        models.pictures()
+        models.clusterView()
                 .about(request, "")
                 .map(SwarmPicture::health)
                 .onFailure(request::fail)
                 .onSuccess(state -> {
-                    ObjectNode health = Replies.object().put("status", state.ready() ? "ok" : "not ready");
+                    ObjectNode health = JsonResponses.object().put("status", state.ready() ? "ok" : "not ready");
                     if (!state.ready()) {
                         health.put(
                                 "reason",
-                                isClient ? models.pictures().spell(state.trouble()) : "ask with a key to learn why");
+                                isClient ? models.clusterView().spell(state.trouble()) : "ask with a key to learn why");
                     }
-                    Replies.write(
+                    JsonResponses.write(
                             request,
                             state.ready() ? 200 : 503,
                             withCoordinator(health, isClient ? state.leader() : null));
@@ -232,6 +232,6 @@ record StatusRoutes(
                 .onFailure(request::fail)
                 .onSuccess(work -> request.response()
                         .putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-                        .end(counts.scrape() + WorkMetrics.text(work)));
+                        .end(counts.scrape() + PrometheusMetrics.text(work)));
     }
 }

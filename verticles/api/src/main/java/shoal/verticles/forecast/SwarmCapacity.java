@@ -12,35 +12,35 @@ import shoal.verticles.order.Reply;
  *
  * @param absent the names of members that compute, but have not answered
  */
-public record SwarmCapacity(List<Capacity> machines, List<String> absent) {
+public record SwarmCapacity(List<MachineCapacity> machines, List<String> absent) {
     /** What sampling, scheduling and streaming add to each token, as measured with three small models. */
     public static final double TOKEN_SECONDS = 0.005;
 
     /** The order that has each machine measure its speed for these models. */
-    public static Order.Capacities order(List<ModelNeeds> models) {
+    public static Order.Capacities order(List<ModelRequirements> models) {
         return new Order.Capacities(
-                ModelNeeds.types(models).stream().map(GgmlType::name).toList());
+                ModelRequirements.types(models).stream().map(GgmlType::name).toList());
     }
 
     /** Reads the answer to an {@link #order}. */
     public static SwarmCapacity of(Reply.Capacities told) {
         return new SwarmCapacity(
                 told.machines().stream()
-                        .map(Capacity::of)
-                        .sorted(Comparator.comparing(Capacity::name))
+                        .map(MachineCapacity::of)
+                        .sorted(Comparator.comparing(MachineCapacity::name))
                         .toList(),
                 told.absent().stream().sorted().toList());
     }
 
     /** The bytes of that model that an answer passes in a second, with all that a machine does between two tokens. */
-    public double speed(Capacity machine, ModelNeeds model) {
+    public double speed(MachineCapacity machine, ModelRequirements model) {
         double kernels = speed(machine, model.type())
                 / machine.gpu().slowdown(Math.min(model.memoryBytes(), machine.memoryBytes()));
         return model.tokenBytes() == 0 ? kernels : model.tokenBytes() / (model.tokenBytes() / kernels + TOKEN_SECONDS);
     }
 
     /** Bytes per second. A machine that has told none counts as the slowest that has; 0 if none has. */
-    public double speed(Capacity machine, GgmlType type) {
+    public double speed(MachineCapacity machine, GgmlType type) {
         return machine.speeds().get(type) instanceof Long own
                 ? own
                 : machines.stream()
@@ -50,17 +50,17 @@ public record SwarmCapacity(List<Capacity> machines, List<String> absent) {
                         .orElse(0);
     }
 
-    public Forecast forecast(ModelNeeds model) {
-        return Forecast.of(model, this);
+    public PlacementForecast forecast(ModelRequirements model) {
+        return PlacementForecast.of(model, this);
     }
 
     /** About the longest request that these machines would answer; 0 if that is not known. */
     public int longestContext(Catalogue.Entry model) {
         return model.context() instanceof Catalogue.Context own
-                ? ModelNeeds.of(model)
+                ? ModelRequirements.of(model)
                         .withCache(own.bytesPerToken())
                         .longestContext(
-                                machines.stream().map(Capacity::memoryBytes).toList(), own.tokens())
+                                machines.stream().map(MachineCapacity::memoryBytes).toList(), own.tokens())
                 : 0;
     }
 }

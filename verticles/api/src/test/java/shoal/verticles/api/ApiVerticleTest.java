@@ -39,13 +39,13 @@ import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
-import shoal.verticles.api.http.Access;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.ErrorForm;
-import shoal.verticles.api.http.Failures;
-import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.RouteRights;
-import shoal.verticles.api.http.Visitors;
+import shoal.verticles.api.http.ErrorFormat;
+import shoal.verticles.api.http.FailureHandler;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.RoutePermissions;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -146,8 +146,8 @@ final class ApiVerticleTest {
 
     @Test
     void eachRouteHasItsRowOfRights() {
-        List<String> rows = Stream.of(RouteRights.Caller.values())
-                .flatMap(caller -> RouteRights.routesOf(caller).stream())
+        List<String> rows = Stream.of(RoutePermissions.Caller.values())
+                .flatMap(caller -> RoutePermissions.routesOf(caller).stream())
                 .toList();
         List<String> routes = api.mounted().stream()
                 .filter(route -> route.methods() != null && route.getPath() != null && route.isExactPath())
@@ -161,14 +161,14 @@ final class ApiVerticleTest {
     void aRouteWithoutARowAnswersNobody() throws Exception {
         Profile.Api settings = new ProfileReader().read().api();
         Router router = Router.router(vertx);
-        new RouteRights(
+        new RoutePermissions(
                         Environment.ofProcess().localSecret(),
-                        new Keys(Environment.ofProcess().localSecret(), new Access(settings), null, null),
-                        new Visitors(vertx, Visitors.PATIENCE),
+                        new ApiKeyAuthenticator(Environment.ofProcess().localSecret(), new OriginPolicy(settings), null, null),
+                        new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE),
                         settings)
                 .guard(router);
         router.get("/v1/shoal/forgotten").handler(RoutingContext::end);
-        router.route().failureHandler(new Failures(ErrorForm.OPENAI, new ApiMetrics()));
+        router.route().failureHandler(new FailureHandler(ErrorFormat.OPENAI, new ApiMetrics()));
         int port = await(vertx.createHttpServer().requestHandler(router).listen(0, "127.0.0.1"))
                 .actualPort();
         var request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/v1/shoal/forgotten"));

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.member.Charter;
-import shoal.verticles.api.http.RouteRights;
+import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.membership.PeopleBook;
@@ -99,7 +99,7 @@ final class KeysTest {
     void managingIsAFurtherRightAndInvitingNever() throws IOException {
         String anns = add("Ann", false, 0);
         String bens = add("Ben", true, 0);
-        for (String route : RouteRights.routesOf(RouteRights.Caller.MANAGER)) {
+        for (String route : RoutePermissions.routesOf(RoutePermissions.Caller.MANAGER)) {
             String body = route.contains("copy")
                     ? "{'source':'m','destination':'n'}"
                     : route.contains("create")
@@ -108,7 +108,7 @@ final class KeysTest {
             assertEquals(403, send(route, body, anns).statusCode(), route);
             assertEquals(404, send(route, body, bens).statusCode(), route);
         }
-        for (String route : RouteRights.routesOf(RouteRights.Caller.OWN_USER)) {
+        for (String route : RoutePermissions.routesOf(RoutePermissions.Caller.OWN_USER)) {
             assertEquals(
                     403,
                     send(route, "{}", bens, LocalProof.HEADER, LocalProof.value(LocalSecret.ofUser()))

@@ -26,7 +26,7 @@ import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.dht.SavedTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
-import shoal.verticles.guard.GuardVerticle;
+import shoal.verticles.guard.HeartbeatVerticle;
 import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.StageHost;
@@ -43,7 +43,7 @@ import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.scrub.ScrubVerticle;
 import shoal.verticles.store.ShardStore;
-import shoal.verticles.swarmstate.SwarmStateVerticle;
+import shoal.verticles.swarmstate.ClusterStateVerticle;
 import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.wake.WakeVerticle;
 
@@ -155,13 +155,13 @@ final class MachineVerticles {
             all.add(new AwakeVerticle(bus, () -> !isIdle(), () -> SleepLock.take(environment)));
         }
         if (machine.has(Part.SWARM_STATE)) {
-            all.add(new SwarmStateVerticle(
+            all.add(new ClusterStateVerticle(
                     quic, bus, profile, compute == null ? 0 : compute.stages().memoryBytes()));
         }
         all.add(new CommandVerticle(quic, bus, profile, role, files, offer(), software));
         if (machine.has(Part.COORDINATOR) || machine.has(Part.COMPUTE)) {
             // On the HTTP server's loop, heartbeats would wait behind a crowd.
-            all.add(quic.beside(new GuardVerticle(quic, bus, profile, role)));
+            all.add(quic.beside(new HeartbeatVerticle(quic, bus, profile, role)));
         }
         return all;
     }

@@ -20,7 +20,7 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.store.KnownTorrents;
@@ -49,7 +49,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
                 bound.isLoopbackAddress() ? List.of() : profile.quic().advertised();
         var verticle =
                 new TrackerVerticle(profile.tracker(), profile.torrentAddress(), resolve(advertised)).securedBy(keys);
-        Blocking.await(vertx.deployVerticle(verticle));
+        BlockingWait.await(vertx.deployVerticle(verticle));
         String name = !bound.isAnyLocalAddress()
                 ? profile.tracker().host()
                 : !advertised.isEmpty() ? advertised.getFirst().host() : OwnAddresses.ofMachine();

@@ -25,7 +25,7 @@ import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.model.ModelFinder;
 import shoal.verticles.coordinator.nodes.Commands;
 import shoal.verticles.coordinator.placement.Placer;
-import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
@@ -40,7 +40,7 @@ final class ForecastVerticle extends VerticleBase {
     private final MemberNodes members;
 
     /** By the models' digests, so that each header is read once. */
-    private final Map<String, Future<ModelNeeds>> needs = new HashMap<>();
+    private final Map<String, Future<ModelRequirements>> needs = new HashMap<>();
 
     ForecastVerticle(Peers peers, CommandBus bus, SwarmBook book, LoadingVerticle.Coordinations coordinations) {
         this.peers = peers;
@@ -106,7 +106,7 @@ final class ForecastVerticle extends VerticleBase {
                             facts.digest(),
                             _ -> find(wish)
                                     .compose(model -> members.ask()
-                                            .map(all -> new ModelNeeds(
+                                            .map(all -> new ModelRequirements(
                                                     model.finestParts(),
                                                     placer(wish, model, all)
                                                             .parts(model)

@@ -16,7 +16,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.wire.Role;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.OlderPeers;
@@ -49,7 +49,7 @@ public final class Hearing {
             throws IOException {
         Identity key = SwarmBook.machineKey(book.store());
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
-        QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(
+        QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 key,
                 new QuicEndpoint.Settings(
@@ -77,10 +77,10 @@ public final class Hearing {
                                     .compose(_ -> older.askModels(peer).otherwiseEmpty()))
                             .map(true)
                             .otherwise(false)));
-            heard.values().removeIf(answer -> !Blocking.await(answer));
+            heard.values().removeIf(answer -> !BlockingWait.await(answer));
             return List.copyOf(heard.keySet());
         } finally {
-            Blocking.close(endpoint, vertx);
+            BlockingWait.close(endpoint, vertx);
         }
     }
 }

@@ -15,7 +15,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Member;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
@@ -55,7 +55,7 @@ final class MemberReach implements AddressWatch.Listener {
         if (isNew) {
             quic.advertise(settings.addresses(membership.port()));
         }
-        Set<NodeId> connected = Blocking.await(quic.connected()).stream()
+        Set<NodeId> connected = BlockingWait.await(quic.connected()).stream()
                 .map(PeerConnection::id)
                 .collect(Collectors.toSet());
         if (isNew || connected.contains(book.owner())) {

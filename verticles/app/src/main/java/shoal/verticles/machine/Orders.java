@@ -11,7 +11,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.membership.SwarmBook;
@@ -34,7 +34,7 @@ public final class Orders implements AutoCloseable {
     public Orders(Environment environment, Path store, String software) throws IOException {
         target = address(store);
         vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
-        endpoint = Blocking.await(QuicEndpoint.open(
+        endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 SwarmBook.machineKey(store),
                 new QuicEndpoint.Settings(
@@ -72,7 +72,7 @@ public final class Orders implements AutoCloseable {
 
     public <R extends Reply> R give(Order<R> order, Duration timeout) throws IOException {
         try {
-            Frame answer = Blocking.await(endpoint.connect(target)
+            Frame answer = BlockingWait.await(endpoint.connect(target)
                     .compose(peer -> peer.ask(StreamKind.MEMBERS, OrderCodec.frame(order), timeout)));
             return OrderCodec.readReply(order, answer);
         } catch (PeerRefusedException refused) {
@@ -93,6 +93,6 @@ public final class Orders implements AutoCloseable {
 
     @Override
     public void close() {
-        Blocking.close(endpoint, vertx);
+        BlockingWait.close(endpoint, vertx);
     }
 }

@@ -20,7 +20,7 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileDraft;
 import shoal.verticles.environment.Environment;
@@ -190,7 +190,7 @@ public final class OwnerMembership extends RosterMembership {
     public List<String> relayTroubles() {
         Peers peers = machine().running().peers();
         return namedRelays()
-                .map(relay -> Blocking.await(peers.awaitRelay(relay)
+                .map(relay -> BlockingWait.await(peers.awaitRelay(relay)
                         .map("")
                         .otherwise(failure ->
                                 "The relay " + relay + " cannot be used, and is tried again: " + failure.getMessage())))

@@ -15,7 +15,7 @@ import shoal.codec.member.Member;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.SwarmBook;
@@ -52,7 +52,7 @@ public final class Redemption {
                 own);
 
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
-        QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(
+        QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 key,
                 new QuicEndpoint.Settings(
@@ -72,11 +72,11 @@ public final class Redemption {
             awaitRelays(endpoint, code.relays());
             owner = connect(endpoint, code, settings);
             book = new SwarmStore(settings.store()).admitted(owner.id(), (Frame.Admitted)
-                    Blocking.await(owner.ask(StreamKind.MEMBERS, wish, ASK_TIMEOUT)));
+                    BlockingWait.await(owner.ask(StreamKind.MEMBERS, wish, ASK_TIMEOUT)));
         } catch (PeerRefusedException refused) {
             throw new IOException(Orders.withoutSender(refused), refused);
         } finally {
-            Blocking.close(endpoint, vertx);
+            BlockingWait.close(endpoint, vertx);
         }
         Hearing.of(environment, book, Map.of(owner.id(), owner.way().isDirect() ? List.of(owner.remote()) : List.of()));
         return book;
@@ -86,7 +86,7 @@ public final class Redemption {
     static void awaitRelays(Peers peers, List<Endpoint> relays) {
         if (!relays.isEmpty()) {
             peers.useRelays(relays);
-            Blocking.await(
+            BlockingWait.await(
                     Future.any(relays.stream().map(peers::awaitRelay).toList()).otherwiseEmpty());
         }
     }
@@ -94,7 +94,7 @@ public final class Redemption {
     private static PeerConnection connect(Peers peers, InvitationCode code, MachineSettings settings)
             throws IOException {
         try {
-            PeerConnection owner = Blocking.await(peers.connectAsGuest(Frame.copy(code.owner()), code.addresses())
+            PeerConnection owner = BlockingWait.await(peers.connectAsGuest(Frame.copy(code.owner()), code.addresses())
                     .recover(failure -> peers.vertx()
                             .executeBlocking(() -> HomeNetwork.find(settings, code.owner()))
                             .compose(nearby -> nearby.isEmpty()

@@ -17,7 +17,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.client.CoordinatorPages;
+import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.SwarmBook;
@@ -154,7 +154,7 @@ public final class SwarmView {
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
     public Future<List<JsonNode>> models(SwarmPicture swarm) {
         List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
-        return onLoop(() -> CoordinatorPages.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorPages.USUAL_BYTES));
+        return onLoop(() -> CoordinatorHttpClient.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorHttpClient.USUAL_BYTES));
     }
 
     /** As {@link CommandBus#picture}, on any thread. */

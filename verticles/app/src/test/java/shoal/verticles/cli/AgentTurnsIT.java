@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.agents.CodingAgent;
 import shoal.verticles.agents.SwarmEndpoint;
-import shoal.verticles.api.http.KeepAlive;
+import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -134,11 +134,11 @@ final class AgentTurnsIT {
         if (turn == FAILOVER_TURN) {
             arrival.countDown();
         }
-        long beats = turn == 0 ? LATE.dividedBy(KeepAlive.INTERVAL) : turn == FAILOVER_TURN ? Long.MAX_VALUE : 0;
+        long beats = turn == 0 ? LATE.dividedBy(KeepAliveTimer.INTERVAL) : turn == FAILOVER_TURN ? Long.MAX_VALUE : 0;
         for (long beat = 0; beat < beats; beat++) {
             stream.write(": keep-alive\n".getBytes(StandardCharsets.UTF_8));
             stream.flush();
-            if (crashed.await(KeepAlive.INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
+            if (crashed.await(KeepAliveTimer.INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
                 return;
             }
         }

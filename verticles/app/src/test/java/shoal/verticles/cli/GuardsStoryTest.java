@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.api.http.RouteRights;
+import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -68,7 +68,7 @@ final class GuardsStoryTest {
                 .contains(tokens));
 
         var answered = new TreeSet<String>();
-        for (String row : RouteRights.routesOf(RouteRights.Caller.CLIENT)) {
+        for (String row : RoutePermissions.routesOf(RoutePermissions.Caller.CLIENT)) {
             String path = row.replaceFirst(".* ", "").replace("*", "tutor");
             var replies = new ArrayList<HttpResponse<String>>();
             if (row.startsWith("GET") && !path.endsWith("/events")) {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -18,7 +18,7 @@ class BootstrapTest {
 
     @AfterEach
     void close() {
-        Blocking.await(vertx.close());
+        BlockingWait.await(vertx.close());
     }
 
     /** A rendezvous that starts takes connections a moment before it tells where its cluster is. */
@@ -26,12 +26,12 @@ class BootstrapTest {
     void oneThatKnowsNoClusterYetIsAskedAgain() throws Exception {
         var settings = new QuicEndpoint.Settings(
                 new Endpoint("127.0.0.1", 0), List.of(), Role.RENDEZVOUS, "test", null, "test", QuicEndpoint.PROTOCOL);
-        QuicEndpoint rendezvous = Blocking.await(QuicEndpoint.open(vertx, Identity.create(), settings));
+        QuicEndpoint rendezvous = BlockingWait.await(QuicEndpoint.open(vertx, Identity.create(), settings));
         List<Endpoint> members = List.of(new Endpoint("127.0.0.1", 5701));
         rendezvous.onPeer(_ -> rendezvous.tellBusMembers(() -> members));
         var welcome = Bootstrap.awaitWelcome(
                 List.of(rendezvous.bound()), List.of(), Duration.ofSeconds(20), Identity.create(), settings);
         assertEquals(members, welcome.busMembers());
-        Blocking.await(rendezvous.close());
+        BlockingWait.await(rendezvous.close());
     }
 }

@@ -44,7 +44,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.disk.CacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
@@ -185,7 +185,7 @@ class KeptPrefixSwarmTest {
     /** The rendezvous passes the question on. The asker is declared slow, so that the choice does not depend on a clock. */
     private void readsForOthers(Endpoint rendezvous, CacheFormat cache) throws IOException {
         Vertx vertx = Vertx.vertx();
-        QuicEndpoint client = Blocking.await(QuicEndpoint.open(
+        QuicEndpoint client = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL)));
@@ -218,7 +218,7 @@ class KeptPrefixSwarmTest {
                 assertTrue(outcomes.getFirst().exact());
             }
         } finally {
-            Blocking.close(client, vertx);
+            BlockingWait.close(client, vertx);
         }
     }
 

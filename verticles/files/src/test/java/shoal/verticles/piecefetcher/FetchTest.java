@@ -30,7 +30,7 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.RateLimit;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.peer.ForeignPeer;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -81,9 +81,9 @@ class FetchTest {
             });
             assertEquals(
                     "this program failed with java.lang.IllegalStateException: a fault of this test",
-                    Blocking.await(cause.future().timeout(30, TimeUnit.SECONDS)));
+                    BlockingWait.await(cause.future().timeout(30, TimeUnit.SECONDS)));
         } finally {
-            Blocking.await(vertx.close());
+            BlockingWait.await(vertx.close());
         }
     }
 
@@ -118,12 +118,12 @@ class FetchTest {
                         .onComplete(settled);
                 ended.countDown(); // Last, since a handler that is added to a finished task runs out of turn.
             });
-            Blocking.await(settled.future());
+            BlockingWait.await(settled.future());
             try (Stream<Path> holds = Files.list(directory.resolve("uses"))) {
                 assertEquals(List.of(), holds.toList());
             }
         } finally {
-            Blocking.await(vertx.close());
+            BlockingWait.await(vertx.close());
         }
     }
 }

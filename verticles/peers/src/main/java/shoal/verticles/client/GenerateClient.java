@@ -26,7 +26,7 @@ public final class GenerateClient implements AutoCloseable {
 
     /** @param secret of the coordinator's cluster, or null if it has none */
     public GenerateClient(Environment environment, @Nullable ClusterSecret secret, String software) {
-        endpoint = Blocking.await(QuicEndpoint.open(
+        endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
@@ -88,10 +88,10 @@ public final class GenerateClient implements AutoCloseable {
             Frame.Generate request,
             @Nullable SamplingValues chosen,
             Consumer<String> heard) {
-        var asking = new Asking(vertx, endpoint, request, chosen, (_, text) -> heard.accept(text));
+        var asking = new CoordinatorCall(vertx, endpoint, request, chosen, (_, text) -> heard.accept(text));
         asking.wantReceipt(wantsReceipts);
         vertx.runOnContext(_ -> asking.begin(coordinators));
-        return Blocking.await(asking.whole());
+        return BlockingWait.await(asking.whole());
     }
 
     /** From now on each answer has a receipt, or fails. */
@@ -116,7 +116,7 @@ public final class GenerateClient implements AutoCloseable {
             SamplingValues chosen,
             Listener heard,
             Future<Void> withdrawn) {
-        var asking = new Asking(peers.vertx(), peers, request, chosen, heard);
+        var asking = new CoordinatorCall(peers.vertx(), peers, request, chosen, heard);
         asking.begin(coordinators);
         withdrawn.onComplete(_ -> asking.withdraw());
         return asking.whole();
@@ -124,6 +124,6 @@ public final class GenerateClient implements AutoCloseable {
 
     @Override
     public void close() {
-        Blocking.close(endpoint, vertx);
+        BlockingWait.close(endpoint, vertx);
     }
 }

@@ -67,7 +67,7 @@ public final class SwarmProbe implements AutoCloseable {
             String software,
             Function<NodeId, @Nullable Admission> membership) {
         Identity key = Identity.create();
-        endpoint = Blocking.await(QuicEndpoint.open(
+        endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 key,
                 new QuicEndpoint.Settings(
@@ -100,7 +100,7 @@ public final class SwarmProbe implements AutoCloseable {
         PeerRefusedException silent = null;
         for (Endpoint target : first) {
             try {
-                PeerConnection peer = Blocking.await(endpoint.connect(target));
+                PeerConnection peer = BlockingWait.await(endpoint.connect(target));
                 asked.add(peer.id());
                 learn(peer, key, wanted, found, waiting);
             } catch (PeerRefusedException refused) {
@@ -120,7 +120,7 @@ public final class SwarmProbe implements AutoCloseable {
             }
             asked.add(nearest.id());
             try {
-                learn(Blocking.await(endpoint.connect(nearest)), key, wanted, found, waiting);
+                learn(BlockingWait.await(endpoint.connect(nearest)), key, wanted, found, waiting);
             } catch (PeerRefusedException gone) {
                 // a machine that is gone; others are asked
             }
@@ -156,8 +156,8 @@ public final class SwarmProbe implements AutoCloseable {
         var refusals = new ArrayList<String>();
         for (Contact coordinator : coordinators) {
             try {
-                PeerConnection peer = Blocking.await(endpoint.connect(coordinator));
-                switch (Blocking.await(peer.ask(StreamKind.GENERATE, question, PLAN_TIMEOUT))) {
+                PeerConnection peer = BlockingWait.await(endpoint.connect(coordinator));
+                switch (BlockingWait.await(peer.ask(StreamKind.GENERATE, question, PLAN_TIMEOUT))) {
                     case Frame.Plan(String json) -> plans.add(json);
                     case Frame other -> refusals.add(peer + " answered with " + other.type() + ".");
                 }
@@ -180,7 +180,7 @@ public final class SwarmProbe implements AutoCloseable {
         PeerRefusedException silent = null;
         for (Endpoint target : first) {
             try {
-                return Blocking.await(endpoint.connect(target));
+                return BlockingWait.await(endpoint.connect(target));
             } catch (PeerRefusedException refused) {
                 silent = refused;
             }
@@ -199,7 +199,7 @@ public final class SwarmProbe implements AutoCloseable {
             Predicate<SignedRecord> wanted,
             Map<NodeId, Contact> found,
             List<Contact> waiting) {
-        Frame answer = Blocking.await(peer.ask(StreamKind.DHT, new Frame.FindProviders(key), ASK_TIMEOUT));
+        Frame answer = BlockingWait.await(peer.ask(StreamKind.DHT, new Frame.FindProviders(key), ASK_TIMEOUT));
         if (!(answer instanceof Frame.Providers(List<SignedRecord> records, List<Contact> closer))) {
             return;
         }
@@ -244,7 +244,7 @@ public final class SwarmProbe implements AutoCloseable {
      * @throws MalformedException if what it sends does not hash to the root
      */
     public Copy copy(Contact seeder, Hash256 piecesRoot, RandomGenerator random) {
-        PeerConnection peer = Blocking.await(endpoint.connect(seeder));
+        PeerConnection peer = BlockingWait.await(endpoint.connect(seeder));
         Metainfo file = metainfo(peer, piecesRoot);
         Frame holding = ask(peer, new Frame.Follow(piecesRoot), Frame.Holding.class);
         BitSet has = bits(((Frame.Holding) holding).bitfield(), file.pieces().count());
@@ -312,7 +312,7 @@ public final class SwarmProbe implements AutoCloseable {
                 default -> {}
             }
         });
-        return Blocking.await(all.future());
+        return BlockingWait.await(all.future());
     }
 
     private Frame ask(PeerConnection peer, Frame question, Class<? extends Frame> wanted) {
@@ -322,7 +322,7 @@ public final class SwarmProbe implements AutoCloseable {
                 answer.tryComplete(frame);
             }
         });
-        return Blocking.await(answer.future());
+        return BlockingWait.await(answer.future());
     }
 
     /** One question on a stream of pieces of its own; the stream ends with the answer, or when time is up. */
@@ -362,6 +362,6 @@ public final class SwarmProbe implements AutoCloseable {
 
     @Override
     public void close() {
-        Blocking.close(endpoint, vertx);
+        BlockingWait.close(endpoint, vertx);
     }
 }

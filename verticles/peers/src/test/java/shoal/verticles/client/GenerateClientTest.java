@@ -62,8 +62,8 @@ class GenerateClientTest {
 
     @AfterEach
     void close() {
-        endpoints.forEach(endpoint -> Blocking.await(endpoint.close().otherwiseEmpty()));
-        Blocking.await(vertx.close());
+        endpoints.forEach(endpoint -> BlockingWait.await(endpoint.close().otherwiseEmpty()));
+        BlockingWait.await(vertx.close());
     }
 
     /** @param answer to each request. It tells no token's context, so the client has it begin anew and compares. */
@@ -86,7 +86,7 @@ class GenerateClientTest {
     }
 
     private Endpoint listening(Consumer<FrameStream> opened) {
-        QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(
+        QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
@@ -249,11 +249,11 @@ class GenerateClientTest {
     @Test
     void closingDoesNotRunIntoItsTimeout() {
         Vertx own = Vertx.vertx();
-        QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(
+        QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                 own,
                 Identity.create(),
                 new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL)));
-        Blocking.await(endpoint.connect(listening(FrameStream::reset)));
-        assertTrue(Blocking.close(endpoint, own, Duration.ofSeconds(30)));
+        BlockingWait.await(endpoint.connect(listening(FrameStream::reset)));
+        assertTrue(BlockingWait.close(endpoint, own, Duration.ofSeconds(30)));
     }
 }

@@ -16,7 +16,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 
 class SegmentedSendingTest {
     private static final InetSocketAddress SOMEBODY = new InetSocketAddress("127.0.0.1", 9);
@@ -25,7 +25,7 @@ class SegmentedSendingTest {
 
     @AfterEach
     void close() {
-        Blocking.await(vertx.close());
+        BlockingWait.await(vertx.close());
     }
 
     @Test

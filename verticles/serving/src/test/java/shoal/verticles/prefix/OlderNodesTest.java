@@ -17,7 +17,7 @@ import shoal.codec.member.Charter;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.quic.QuicEndpoint;
@@ -43,7 +43,7 @@ final class OlderNodesTest {
                     orders.add(PrefixMessage.of(frame));
                     stream.end();
                 }));
-        Blocking.await(desk.connect(node.advertised().getFirst()));
+        BlockingWait.await(desk.connect(node.advertised().getFirst()));
         var older = new OlderNodes(
                 desk,
                 new SwarmStore(directory)
@@ -60,7 +60,7 @@ final class OlderNodesTest {
     }
 
     private QuicEndpoint endpoint() {
-        return Blocking.await(QuicEndpoint.open(
+        return BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(

@@ -41,7 +41,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.quic.QuicEndpoint;
@@ -98,7 +98,7 @@ class RemotePrefillTest {
     }
 
     private static QuicEndpoint endpoint() {
-        return Blocking.await(QuicEndpoint.open(
+        return BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
@@ -113,7 +113,7 @@ class RemotePrefillTest {
 
     @AfterAll
     static void close() {
-        Blocking.close(asker, vertx);
+        BlockingWait.close(asker, vertx);
         generator.close();
         kernels.close();
         file.close();

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static shoal.verticles.client.Blocking.await;
+import static shoal.verticles.client.BlockingWait.await;
 
 import io.vertx.core.Vertx;
 import io.vertx.core.http.UpgradeRejectedException;

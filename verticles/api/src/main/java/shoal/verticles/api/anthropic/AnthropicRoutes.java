@@ -5,28 +5,28 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.function.Predicate;
 import shoal.codec.residency.ModelCard;
-import shoal.verticles.api.generation.AnswerForm;
-import shoal.verticles.api.generation.ChatFields;
-import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.ResponseOptions;
+import shoal.verticles.api.generation.ChatRequestParser;
+import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.GenerationRequest;
-import shoal.verticles.api.generation.Generator;
-import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.generation.GenerationService;
+import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes and errors of Anthropic's API. */
-public record AnthropicRoutes(ModelRouter models, Generator generator) {
+public record AnthropicRoutes(ModelRouter models, GenerationService generator) {
     public void mount(Router router) {
         // Claude Code names its vendor's models for its side tasks, whichever model its user chose.
         Predicate<String> meansOwn = name -> name.startsWith("claude-");
-        var form = new AnswerForm("msg_", Framing.NAMED_EVENTS, MessageAnswer::new, null);
+        var form = new ResponseOptions("msg_", StreamFraming.NAMED_EVENTS, AnthropicResponseWriter::new, null);
         router.post("/v1/messages")
                 .handler(models.owning(
                         generator.route((body, warnings) ->
-                                new Translation(GenerationRequest.chat(MessageRequest.toChat(body), warnings), form)),
+                                new TranslatedRequest(GenerationRequest.chat(AnthropicRequestTranslator.toChat(body), warnings), form)),
                         meansOwn));
         router.post("/v1/messages/count_tokens").handler(models.to(this::countTokens, meansOwn));
     }
@@ -39,11 +39,11 @@ public record AnthropicRoutes(ModelRouter models, Generator generator) {
                                 request,
                                 model,
                                 () -> new Local.Tokenize(
-                                        ChatFields.read(MessageRequest.toChat(body), warnings), true, true))
-                        .onSuccess(prompt -> Replies.write(
+                                        ChatRequestParser.read(AnthropicRequestTranslator.toChat(body), warnings), true, true))
+                        .onSuccess(prompt -> JsonResponses.write(
                                 request,
                                 200,
-                                warnings.addTo(Replies.object()
+                                warnings.addTo(JsonResponses.object()
                                         .put("input_tokens", prompt.ids().size())))));
     }
 
@@ -59,7 +59,7 @@ public record AnthropicRoutes(ModelRouter models, Generator generator) {
                 ? failure.getMessage()
                 : "prompt is too long: " + overflow.promptTokens() + " tokens > " + (overflow.contextLength() - 1)
                         + " maximum." + ApiException.LONGER_CONTEXT;
-        ObjectNode json = Replies.object().put("type", "error");
+        ObjectNode json = JsonResponses.object().put("type", "error");
         json.putObject("error").put("type", type).put("message", message);
         return json;
     }

@@ -5,8 +5,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.Pooling;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -34,17 +34,17 @@ final class EmbeddingFields {
 
     private static Local.Prompt input(JsonNode value, String name) {
         if (value.isArray()) {
-            return new Local.Prompt.Tokens(Fields.tokenIds(value, name));
+            return new Local.Prompt.Tokens(RequestFields.tokenIds(value, name));
         }
         if (!value.isString()) {
             throw ApiException.wrong(
-                    name, name + " is " + Fields.kind(value) + ", it must be a text or a list of token ids");
+                    name, name + " is " + RequestFields.kind(value) + ", it must be a text or a list of token ids");
         }
         return new Local.Prompt.Text(value.asString());
     }
 
     static List<JsonNode> boundedList(JsonNode body, String name) {
-        List<JsonNode> items = Fields.list(body, name);
+        List<JsonNode> items = RequestFields.list(body, name);
         if (items.size() > MAX_INPUTS) {
             throw ApiException.wrong(
                     name,
@@ -61,12 +61,12 @@ final class EmbeddingFields {
             List<Local.Prompt> inputs,
             @Nullable Boolean truncates,
             int dimensions) {
-        int most = Fields.truncateAt(body);
+        int most = RequestFields.truncateAt(body);
         if (most > 0) {
             return new Local.Embed(query, inputs, true, most, dimensions);
         }
         Boolean truncate =
-                Fields.isGiven(body.path("truncate")) ? Boolean.valueOf(Fields.flag(body, "truncate")) : truncates;
+                RequestFields.isGiven(body.path("truncate")) ? Boolean.valueOf(RequestFields.flag(body, "truncate")) : truncates;
         return new Local.Embed(query, inputs, truncate, Integer.MAX_VALUE, dimensions);
     }
 
@@ -77,11 +77,11 @@ final class EmbeddingFields {
 
     /** Formats the numbers now, on the worker, because an answer may hold millions of them. */
     static JsonNode numbers(float[] vector) {
-        return Replies.object().rawValueNode(new RawValue(JsonMapper.shared().writeValueAsString(vector)));
+        return JsonResponses.object().rawValueNode(new RawValue(JsonMapper.shared().writeValueAsString(vector)));
     }
 
     static ObjectNode listWithUsage(String model, Local.Embedded result) {
-        ObjectNode json = Replies.object().put("object", "list").put("model", model);
+        ObjectNode json = JsonResponses.object().put("object", "list").put("model", model);
         json.putObject("usage").put("prompt_tokens", result.tokens()).put("total_tokens", result.tokens());
         return json;
     }

@@ -10,17 +10,17 @@ import java.util.function.BiFunction;
 import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.OwnedAnswer;
+import shoal.verticles.api.routing.JobFailoverDriver;
 import shoal.verticles.bus.Local;
 import shoal.verticles.trace.Span;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Gives requests for vectors and scores to their model's coordinator. */
-public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics metrics) {
+public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetrics metrics) {
     /** What a route needs of a model. */
     private enum Need {
         EMBEDDING("embedding", "embedding model", "hf.co/sentence-transformers/all-MiniLM-L6-v2"),
@@ -51,7 +51,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
     private Handler<RoutingContext> route(Need need, BiFunction<ObjectNode, String, EmbeddingCall> reader) {
         return models.owning((request, body, model) -> {
             if (!need.isMetBy(model)) {
-                return models.pictures()
+                return models.clusterView()
                         .whole(!models.demand().isOn())
                         .compose(swarm -> Future.failedFuture(unfit(model, need, swarm.models())));
             }
@@ -61,7 +61,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
                                     .compose(result -> bodies.onWorker(
                                             request, () -> call.answer().apply(result))))
                             .map(warnings::addTo));
-            return Replies.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
+            return JsonResponses.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
         });
     }
 
@@ -97,10 +97,10 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
             throw ApiException.refused("the client has left");
         }
         Promise<Local.Embedded> result = Promise.promise();
-        OwnedAnswer answer = models.own(
-                models.pictures().requester(request),
+        JobFailoverDriver answer = models.own(
+                models.clusterView().requester(request),
                 model,
-                call.request().by(models.pictures().user(request)),
+                call.request().by(models.clusterView().user(request)),
                 news -> {
                     switch (news) {
                         case Local.Embedded vectors -> result.tryComplete(vectors);

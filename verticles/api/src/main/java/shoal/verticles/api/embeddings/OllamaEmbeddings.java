@@ -2,8 +2,8 @@ package shoal.verticles.api.embeddings;
 
 import java.util.List;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -17,10 +17,10 @@ final class OllamaEmbeddings {
     static EmbeddingCall read(ObjectNode body, String model) {
         long begun = System.nanoTime();
         List<Local.Prompt> inputs = isEmpty(body.path("input")) ? List.of() : EmbeddingFields.inputs(body);
-        int dimensions = Fields.whole(body, "dimensions", 0, 0, Integer.MAX_VALUE);
+        int dimensions = RequestFields.whole(body, "dimensions", 0, 0, Integer.MAX_VALUE);
         var request = EmbeddingFields.request(body, null, inputs, true, dimensions);
         return new EmbeddingCall("input", request, result -> {
-            ObjectNode json = Replies.object().put("model", model);
+            ObjectNode json = JsonResponses.object().put("model", model);
             ArrayNode vectors = json.putArray("embeddings");
             result.vectors()
                     .forEach(vector -> vectors.add(EmbeddingFields.numbers(EmbeddingFields.unit(vector, dimensions))));
@@ -38,14 +38,14 @@ final class OllamaEmbeddings {
         }
         List<Local.Prompt> inputs = isEmpty(body.path("prompt"))
                 ? List.of()
-                : List.of(new Local.Prompt.Text(Fields.text(body, "", "prompt")));
+                : List.of(new Local.Prompt.Text(RequestFields.text(body, "", "prompt")));
         return new EmbeddingCall("prompt", new Local.Embed(null, inputs, true, Integer.MAX_VALUE, 0), result -> {
             float[] vector = inputs.isEmpty() ? new float[0] : result.vectors().getFirst();
-            return Replies.object().set("embedding", EmbeddingFields.numbers(vector));
+            return JsonResponses.object().set("embedding", EmbeddingFields.numbers(vector));
         });
     }
 
     private static boolean isEmpty(JsonNode input) {
-        return !Fields.isGiven(input) || (input.isString() && input.asString().isEmpty());
+        return !RequestFields.isGiven(input) || (input.isString() && input.asString().isEmpty());
     }
 }

@@ -5,7 +5,7 @@ import java.nio.ByteOrder;
 import java.util.Base64;
 import java.util.List;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -20,7 +20,7 @@ final class OpenAiEmbeddings {
         if (inputs.isEmpty()) {
             throw ApiException.wrong("input", "input is an empty list; give at least one text");
         }
-        int dimensions = Fields.whole(body, "dimensions", 0, 1, Integer.MAX_VALUE);
+        int dimensions = RequestFields.whole(body, "dimensions", 0, 1, Integer.MAX_VALUE);
         boolean base64 = isBase64(body.path("encoding_format"));
         var request = EmbeddingFields.request(body, null, inputs, null, dimensions);
         return new EmbeddingCall("input", request, result -> {
@@ -38,13 +38,13 @@ final class OpenAiEmbeddings {
     }
 
     private static boolean isBase64(JsonNode format) {
-        return switch (Fields.isGiven(format) ? format.asString("") : "float") {
+        return switch (RequestFields.isGiven(format) ? format.asString("") : "float") {
             case "float" -> false;
             case "base64" -> true;
             default ->
                 throw ApiException.wrong(
                         "encoding_format",
-                        "encoding_format is " + Fields.kind(format) + ", allowed are float and base64");
+                        "encoding_format is " + RequestFields.kind(format) + ", allowed are float and base64");
         };
     }
 

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import shoal.bridge.model.Pooling;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -17,10 +17,10 @@ final class Reranking {
     private Reranking() {}
 
     static EmbeddingCall read(ObjectNode body, String model) {
-        String query = Fields.text(body, "", "query");
+        String query = RequestFields.text(body, "", "query");
         List<String> documents = documents(body);
-        int top = Fields.whole(body, "top_n", documents.size(), 0, Integer.MAX_VALUE);
-        boolean returnDocuments = Fields.flag(body, "return_documents");
+        int top = RequestFields.whole(body, "top_n", documents.size(), 0, Integer.MAX_VALUE);
+        boolean returnDocuments = RequestFields.flag(body, "return_documents");
         List<Local.Prompt> inputs =
                 documents.stream().<Local.Prompt>map(Local.Prompt.Text::new).toList();
         var request = EmbeddingFields.request(body, query, inputs, true, 0);
@@ -47,7 +47,7 @@ final class Reranking {
     }
 
     private static List<String> documents(ObjectNode body) {
-        if (!Fields.isGiven(body.path("documents"))) {
+        if (!RequestFields.isGiven(body.path("documents"))) {
             throw ApiException.wrong("documents", "documents is missing, it must be a list of texts");
         }
         List<String> texts = new ArrayList<>();
@@ -57,7 +57,7 @@ final class Reranking {
                 String name = "documents[" + texts.size() + "]";
                 throw ApiException.wrong(
                         name,
-                        name + " is " + Fields.kind(document) + ", it must be a text or an object with the field text");
+                        name + " is " + RequestFields.kind(document) + ", it must be a text or an object with the field text");
             }
             texts.add(text.asString());
         }

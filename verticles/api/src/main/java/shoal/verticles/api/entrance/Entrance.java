@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
-import shoal.verticles.api.http.OwnOrigins;
-import shoal.verticles.api.http.Visitors;
+import shoal.verticles.api.http.AllowedOrigins;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -35,7 +35,7 @@ import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 
 /** Drives the {@link EntrancePlanner}: opens its listeners, gets its certificates, and answers for its names. One event loop. */
-public final class Entrance implements OwnOrigins {
+public final class Entrance implements AllowedOrigins {
     private static final Logger LOG = LoggerFactory.getLogger(Entrance.class);
 
     /** @param address by which the local network reaches it, or loopback; it may block */
@@ -81,7 +81,7 @@ public final class Entrance implements OwnOrigins {
     }
 
     /** @param plainPort on which {@code api.host} serves that router already */
-    public Future<?> start(Handler<HttpServerRequest> router, Visitors visitors, int plainPort) {
+    public Future<?> start(Handler<HttpServerRequest> router, AnonymousConnectionLimiter visitors, int plainPort) {
         var planner = new EntrancePlanner(profile, plainPort, machine != null, this::facts);
         driver = new MachineDriver<>(vertx, planner, new EntranceInput.Tick(), this::carryOut);
         listeners = new Listeners(visitors, router, keys);

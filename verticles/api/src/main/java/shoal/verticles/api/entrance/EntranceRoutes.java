@@ -13,9 +13,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.people.People;
 import shoal.codec.people.Secrets;
 import shoal.codec.residency.SwarmPicture;
-import shoal.verticles.api.http.Access;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -37,8 +37,8 @@ record EntranceRoutes(
     private void entrance(RoutingContext request) {
         Local.Entrance now = known.get().entrance();
         request.response().putHeader("Cache-Control", "no-store");
-        boolean offers = !new Access(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
-        ObjectNode json = Replies.object()
+        boolean offers = !new OriginPolicy(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
+        ObjectNode json = JsonResponses.object()
                 .put("lasting", offers ? now.lasting() : null)
                 .put("secure", offers ? now.secure() : null)
                 .put("fingerprint", offers ? now.fingerprint() : null);
@@ -52,7 +52,7 @@ record EntranceRoutes(
                 && challenge.matches("[0-9a-f]{24}")) {
             proofs(people.all(), challenge).forEach(json.putArray("proofs")::add);
         }
-        Replies.write(request, 200, json);
+        JsonResponses.write(request, 200, json);
     }
 
     /**
@@ -85,12 +85,12 @@ record EntranceRoutes(
         SwarmOrigins now = known.get();
         HttpServerRequest http = request.request();
         request.response().putHeader("Cache-Control", "no-store");
-        if (new Access(api).isFromProxy(http)) {
+        if (new OriginPolicy(api).isFromProxy(http)) {
             // Its client may be in another network, where the home's addresses are somebody else's.
-            Replies.write(
+            JsonResponses.write(
                     request,
                     200,
-                    Replies.object().set("origins", Replies.object().arrayNode()));
+                    JsonResponses.object().set("origins", JsonResponses.object().arrayNode()));
             return;
         }
         // The address of this request is known to work, but the shared name may mean another machine next time.
@@ -102,7 +102,7 @@ record EntranceRoutes(
                 ? Future.succeededFuture(_ -> true)
                 : bus.picture(false).map(swarm -> id -> swarm.presence(id) != SwarmPicture.Presence.OFF);
         living.onFailure(request::fail).onSuccess(isOn -> {
-            ObjectNode json = Replies.object();
+            ObjectNode json = JsonResponses.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);
             now.origins(http.isSSL(), _ -> true).distinct().forEach(json.putArray("members")::add);
             Stream.of(
@@ -113,7 +113,7 @@ record EntranceRoutes(
                     .flatMap(each -> each)
                     .distinct()
                     .forEach(json.putArray("plain")::add);
-            Replies.write(request, 200, json);
+            JsonResponses.write(request, 200, json);
         });
     }
 }

@@ -14,7 +14,7 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.api.http.Visitors;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.identity.ServerKeys;
 
 /** The HTTP servers beside the one on {@code api.host}. One event loop, and one change at a time. */
@@ -25,13 +25,13 @@ final class Listeners {
     /** @param port the wanted one; HTTPS takes the next free one */
     record Place(String host, int port, boolean isSecure) {}
 
-    private final Visitors visitors;
+    private final AnonymousConnectionLimiter visitors;
     private final Handler<HttpServerRequest> router;
     private final ServerKeys keys;
     private final Map<Place, HttpServer> open = new HashMap<>();
     private final Map<Place, String> troubles = new LinkedHashMap<>();
 
-    Listeners(Visitors visitors, Handler<HttpServerRequest> router, ServerKeys keys) {
+    Listeners(AnonymousConnectionLimiter visitors, Handler<HttpServerRequest> router, ServerKeys keys) {
         this.visitors = visitors;
         this.router = router;
         this.keys = keys;

@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.verticles.api.http.OwnOrigins;
+import shoal.verticles.api.http.AllowedOrigins;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.KeyedChain;
 import shoal.verticles.identity.SwarmNames;
@@ -28,7 +28,7 @@ record SwarmOrigins(
         @Nullable SwarmNames names,
         @Nullable KeyedChain named,
         @Nullable String root)
-        implements OwnOrigins {
+        implements AllowedOrigins {
     private static final Pattern ORIGIN = Pattern.compile("(https?)://(.*?)(?::\\d+)?");
     private static final Pattern IPV4 = Pattern.compile("(?:(?:25[0-5]|(?:2[0-4]|1\\d|[1-9])?\\d)(?:\\.(?!$)|$)){4}");
 

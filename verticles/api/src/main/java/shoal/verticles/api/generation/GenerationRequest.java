@@ -1,9 +1,9 @@
 package shoal.verticles.api.generation;
 
-import static shoal.verticles.api.http.Fields.flag;
-import static shoal.verticles.api.http.Fields.isGiven;
-import static shoal.verticles.api.http.Fields.kind;
-import static shoal.verticles.api.http.Fields.whole;
+import static shoal.verticles.api.http.RequestFields.flag;
+import static shoal.verticles.api.http.RequestFields.isGiven;
+import static shoal.verticles.api.http.RequestFields.kind;
+import static shoal.verticles.api.http.RequestFields.whole;
 
 import java.util.ArrayList;
 import java.util.Collections;
@@ -14,8 +14,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -23,7 +23,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * What a client wants generated, whichever API it speaks. Each vendor's package rewrites its body to OpenAI's fields, which are read
- * here. {@link shoal.verticles.api.http.FieldTable} has dealt with the fields that are not honoured.
+ * here. {@link shoal.verticles.api.http.FieldSupportTable} has dealt with the fields that are not honoured.
  *
  * @param prompts one for each choice of the answer
  * @param maxTokens 0 for as many as fit
@@ -49,8 +49,8 @@ public record GenerationRequest(
     private static final int MAX_CHOICES = 1024;
 
     /** @throws ApiException naming the field that is wrong */
-    public static GenerationRequest chat(ObjectNode body, Warnings warnings) {
-        return of(body, List.of(ChatFields.read(body, warnings)), 0, false);
+    public static GenerationRequest chat(ObjectNode body, RequestWarnings warnings) {
+        return of(body, List.of(ChatRequestParser.read(body, warnings)), 0, false);
     }
 
     /** @throws ApiException naming the field that is wrong */
@@ -70,8 +70,8 @@ public record GenerationRequest(
                         .toList(),
                 samples,
                 tokenLimit(body, "max_completion_tokens", tokenLimit(body, "max_tokens", defaultTokens)),
-                SamplingFields.read(body, Math.max(0, logProbabilities)),
-                SamplingFields.chosen(body),
+                SamplingParamsParser.read(body, Math.max(0, logProbabilities)),
+                SamplingParamsParser.chosen(body),
                 stop(body.path("stop")),
                 endTokens(body),
                 truncation(body, prompts.getFirst()),
@@ -145,7 +145,7 @@ public record GenerationRequest(
         JsonNode further = body.path("stop_token_ids");
         return new Local.EndTokens(
                 flag(body, "ignore_eos"),
-                isGiven(further) ? Set.copyOf(Fields.tokenIds(further, "stop_token_ids")) : Set.of());
+                isGiven(further) ? Set.copyOf(RequestFields.tokenIds(further, "stop_token_ids")) : Set.of());
     }
 
     private static Local.@Nullable Truncation truncation(ObjectNode body, Local.Prompt prompt) {
@@ -155,7 +155,7 @@ public record GenerationRequest(
             throw ApiException.wrong(
                     "truncation_side", "truncation_side is " + kind(side) + ", allowed are left, and for a text right");
         }
-        int most = Fields.truncateAt(body);
+        int most = RequestFields.truncateAt(body);
         return most == 0
                 ? null
                 : new Local.Truncation(most, keepsStart, body.path("num_ctx").asInt(0) == most);

@@ -2,7 +2,7 @@ package shoal.verticles.api.generation;
 
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -20,7 +20,7 @@ public final class LogprobJson {
     }
 
     private static ObjectNode one(Local.Logprob logprob) {
-        ObjectNode entry = Replies.object()
+        ObjectNode entry = JsonResponses.object()
                 .put("token", new String(logprob.bytes(), StandardCharsets.UTF_8))
                 .put("logprob", logprob.logProbability());
         ArrayNode bytes = entry.putArray("bytes");

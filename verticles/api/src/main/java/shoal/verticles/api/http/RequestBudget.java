@@ -31,8 +31,8 @@ public final class RequestBudget {
     public RequestBudget(Function<RoutingContext, String> users) {
         this(
                 users,
-                Math.max(2L * JsonBodies.MAX_WITH_IMAGES, Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE),
-                OpenFiles::allow);
+                Math.max(2L * JsonBodyParser.MAX_WITH_IMAGES, Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE),
+                FileDescriptorLimit::allow);
     }
 
     RequestBudget(Function<RoutingContext, String> users, long capacityBytes, IntPredicate allowsConnections) {
@@ -72,7 +72,7 @@ public final class RequestBudget {
 
     private void charge(RoutingContext request, long bytes) {
         if (bytes <= SMALL_BYTES
-                || bytes > JsonBodies.MAX_WITH_IMAGES
+                || bytes > JsonBodyParser.MAX_WITH_IMAGES
                 || request.response().closed()) {
             return; // One that is too large gets its own refusal.
         }

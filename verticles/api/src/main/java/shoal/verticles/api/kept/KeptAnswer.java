@@ -7,13 +7,13 @@ import java.util.Map;
 import shoal.codec.internal.kept.AnswerReplica;
 import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.ErrorForm;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.ErrorFormat;
+import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.node.ObjectNode;
 
 /** One answer at this machine, which writes it or holds a copy, and the clients that listen to it. */
 final class KeptAnswer {
-    private static final String STOPPED = ErrorForm.OPENAI
+    private static final String STOPPED = ErrorFormat.OPENAI
             .write(ApiException.of(410, "stopped", "this answer was stopped, or has been fetched"))
             .toString();
 
@@ -78,7 +78,7 @@ final class KeptAnswer {
                     && !had.equals(now)
                     && (isOver() || !response.writeQueueFull())) {
                 listeners.put(response, now);
-                ObjectNode chunk = Replies.object().put("id", id);
+                ObjectNode chunk = JsonResponses.object().put("id", id);
                 chunk.putArray("choices")
                         .addObject()
                         .putObject("delta")

@@ -1,16 +1,16 @@
 package shoal.verticles.api.llamacpp;
 
-import static shoal.verticles.api.http.Fields.isGiven;
-import static shoal.verticles.api.http.Fields.list;
-import static shoal.verticles.api.http.Fields.text;
-import static shoal.verticles.api.http.Fields.whole;
+import static shoal.verticles.api.http.RequestFields.isGiven;
+import static shoal.verticles.api.http.RequestFields.list;
+import static shoal.verticles.api.http.RequestFields.text;
+import static shoal.verticles.api.http.RequestFields.whole;
 
 import java.time.Duration;
 import java.util.List;
-import shoal.verticles.api.generation.AnswerForm;
-import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.ResponseOptions;
+import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.GenerationRequest;
-import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Local.Prompt.Gap.Excerpt;
@@ -21,7 +21,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class InfillRequest {
     private InfillRequest() {}
 
-    static Translation translate(ObjectNode body) {
+    static TranslatedRequest translate(ObjectNode body) {
         var gap = new Local.Prompt.Gap(
                 text(body, "", "input_prefix") + optional(body, "", "prompt", ""),
                 text(body, "", "input_suffix"),
@@ -45,14 +45,14 @@ final class InfillRequest {
         if (!body.hasNonNull("truncate_prompt_tokens")) {
             body.put("truncate_prompt_tokens", -1);
         }
-        var options = new InfillAnswer.Options(
+        var options = new InfillResponseWriter.Options(
                 promptOnly,
                 whole(body, "n_indent", 0, 0, Integer.MAX_VALUE),
                 Duration.ofMillis(whole(body, "t_max_predict_ms", 0, -1, Integer.MAX_VALUE)),
                 texts(body, "response_fields"));
-        return new Translation(
+        return new TranslatedRequest(
                 GenerationRequest.of(body, List.of(gap), 0, false),
-                new AnswerForm("infill-", Framing.PLAIN_EVENTS, source -> new InfillAnswer(source, options), null));
+                new ResponseOptions("infill-", StreamFraming.PLAIN_EVENTS, source -> new InfillResponseWriter(source, options), null));
     }
 
     private static String optional(JsonNode parent, String path, String name, String otherwise) {

@@ -1,8 +1,8 @@
 package shoal.verticles.api.llamacpp;
 
-import static shoal.verticles.api.http.Fields.flag;
-import static shoal.verticles.api.http.Fields.isGiven;
-import static shoal.verticles.api.http.Fields.text;
+import static shoal.verticles.api.http.RequestFields.flag;
+import static shoal.verticles.api.http.RequestFields.isGiven;
+import static shoal.verticles.api.http.RequestFields.text;
 
 import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
@@ -10,25 +10,25 @@ import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import shoal.codec.residency.ModelCard;
-import shoal.verticles.api.generation.Generator;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.generation.GenerationService;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Answers {@code /infill}, {@code /tokenize}, {@code /detokenize} and {@code /props}. @param slots how many requests run at a time */
-public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots) {
+public record LlamaCppRoutes(ModelRouter models, GenerationService generator, int slots) {
     public void mount(Router router) {
         router.post("/infill").handler(models.owning(generator.route((body, _) -> InfillRequest.translate(body))));
         router.post("/tokenize").handler(models.to(this::tokenize));
         router.post("/detokenize").handler(models.to(this::detokenize));
         router.get("/props")
-                .handler(request -> models.pictures()
+                .handler(request -> models.clusterView()
                         .describe(request, request.request().getParam("model", ""))
                         .onFailure(request::fail)
-                        .onSuccess(model -> Replies.write(request, 200, props(model))));
+                        .onSuccess(model -> JsonResponses.write(request, 200, props(model))));
     }
 
     private Future<?> tokenize(RoutingContext request, ObjectNode body, ModelCard model) {
@@ -38,7 +38,7 @@ public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots)
         return generator
                 .tokenize(request, model, () -> new Local.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
                 .onSuccess(tokens -> {
-                    ObjectNode json = Replies.object();
+                    ObjectNode json = JsonResponses.object();
                     ArrayNode entries = json.putArray("tokens");
                     for (int id : tokens.ids()) {
                         if (withPieces) {
@@ -49,7 +49,7 @@ public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots)
                             entries.add(id);
                         }
                     }
-                    Replies.write(request, 200, json);
+                    JsonResponses.write(request, 200, json);
                 });
     }
 
@@ -72,15 +72,15 @@ public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots)
                         request,
                         model,
                         () -> new Local.Tokenize(
-                                new Local.Prompt.Tokens(Fields.tokenIds(body.path("tokens"), "tokens")), false, false))
-                .onSuccess(tokens -> Replies.write(
+                                new Local.Prompt.Tokens(RequestFields.tokenIds(body.path("tokens"), "tokens")), false, false))
+                .onSuccess(tokens -> JsonResponses.write(
                         request,
                         200,
-                        Replies.object().put("content", new String(tokens.bytes(), StandardCharsets.UTF_8))));
+                        JsonResponses.object().put("content", new String(tokens.bytes(), StandardCharsets.UTF_8))));
     }
 
     private ObjectNode props(ModelCard model) {
-        ObjectNode json = Replies.object()
+        ObjectNode json = JsonResponses.object()
                 .put("model_alias", model.name())
                 .put("model_path", model.name())
                 .put("total_slots", slots)

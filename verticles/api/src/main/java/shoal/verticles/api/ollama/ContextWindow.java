@@ -2,8 +2,8 @@ package shoal.verticles.api.ollama;
 
 import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.RequestWarnings;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -21,10 +21,10 @@ final class ContextWindow {
                 .intValue();
     }
 
-    static ObjectNode apply(ObjectNode body, ModelCard model, Warnings warnings) {
+    static ObjectNode apply(ObjectNode body, ModelCard model, RequestWarnings warnings) {
         JsonNode given = body.path("options").has(FIELD) ? body.path("options").path(FIELD) : body.path(FIELD);
-        if (Fields.isGiven(given) && !given.canConvertToInt()) {
-            throw ApiException.wrong(FIELD, FIELD + " is " + Fields.kind(given) + ", it must be a number of tokens");
+        if (RequestFields.isGiven(given) && !given.canConvertToInt()) {
+            throw ApiException.wrong(FIELD, FIELD + " is " + RequestFields.kind(given) + ", it must be a number of tokens");
         }
         int wanted = given.asInt(0) > 0 ? given.asInt() : of(model);
         int served = model.facts().contextLength();
@@ -33,7 +33,7 @@ final class ContextWindow {
         } else if (wanted > 0
                 && wanted < served
                 && !body.hasNonNull("truncate_prompt_tokens")
-                && (!Fields.isGiven(body.path("truncate")) || Fields.flag(body, "truncate"))) {
+                && (!RequestFields.isGiven(body.path("truncate")) || RequestFields.flag(body, "truncate"))) {
             body.put("truncate_prompt_tokens", wanted).put(FIELD, wanted);
         }
         return body;

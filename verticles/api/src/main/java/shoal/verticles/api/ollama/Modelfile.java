@@ -13,7 +13,7 @@ import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.RequestFields;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -31,10 +31,10 @@ final class Modelfile {
         String system = optional(body, "system");
         String template = template(ownTemplate(body, notes));
         List<ModelPreset.Message> messages =
-                Fields.list(body, "messages").stream().map(Modelfile::message).toList();
+                RequestFields.list(body, "messages").stream().map(Modelfile::message).toList();
         JsonNode given = body.path("parameters");
-        if (Fields.isGiven(given) && !given.isObject()) {
-            throw ApiException.wrong("parameters", "parameters is " + Fields.kind(given) + "; send an object");
+        if (RequestFields.isGiven(given) && !given.isObject()) {
+            throw ApiException.wrong("parameters", "parameters is " + RequestFields.kind(given) + "; send an object");
         }
         var parameters = new TreeMap<String, Double>();
         var stop = new ArrayList<String>();
@@ -77,7 +77,7 @@ final class Modelfile {
     }
 
     static String optional(JsonNode body, String name) {
-        return Fields.isGiven(body.path(name)) ? Fields.text(body, "", name) : "";
+        return RequestFields.isGiven(body.path(name)) ? RequestFields.text(body, "", name) : "";
     }
 
     private static ModelPreset.Message message(JsonNode message) {

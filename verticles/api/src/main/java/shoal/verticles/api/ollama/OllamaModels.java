@@ -14,14 +14,14 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
-import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.Pictures;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.hub.ModelfileText;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.node.StringNode;
 
 /** Describes models as Ollama does. */
-record OllamaModels(Pictures pictures) {
+record OllamaModels(ClusterStateView clusterView) {
     /** A role knows no date of its file, and never unloads it. Clients need both fields to be dates. */
     private static final String MODIFIED =
             Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
@@ -48,7 +48,7 @@ record OllamaModels(Pictures pictures) {
                                 : NEVER));
         return listing(swarm.models().stream()
                 .filter(card ->
-                        swarm.hasSteward() && pictures.stored(card.file()).isPresent()
+                        swarm.hasSteward() && clusterView.stored(card.file()).isPresent()
                                 ? expiries.containsKey(card.file())
                                 : card.ready())
                 .map(card -> entry(card)
@@ -99,7 +99,7 @@ record OllamaModels(Pictures pictures) {
         if (!card.preset().parameters().containsKey("num_ctx")) {
             lines.add("num_ctx " + card.facts().contextLength());
         }
-        pictures.presetOf(card)
+        clusterView.presetOf(card)
                 .parameters()
                 .forEach((name, value) -> lines.add(name + " "
                         + BigDecimal.valueOf(value).stripTrailingZeros().toPlainString()));
@@ -108,19 +108,19 @@ record OllamaModels(Pictures pictures) {
     }
 
     private static ObjectNode listing(Stream<ObjectNode> entries) {
-        ObjectNode json = Replies.object();
+        ObjectNode json = JsonResponses.object();
         entries.forEach(json.putArray("models")::add);
         return json;
     }
 
     private ObjectNode entry(ModelCard card) {
         ModelFacts facts = card.facts();
-        ObjectNode entry = Replies.object()
+        ObjectNode entry = JsonResponses.object()
                 .put("name", ModelName.tagged(card.name()))
                 .put("model", ModelName.tagged(card.name()))
                 .put(
                         "modified_at",
-                        pictures.stored(card.file())
+                        clusterView.stored(card.file())
                                 .map(model -> model.modified()
                                         .truncatedTo(ChronoUnit.SECONDS)
                                         .toString())

@@ -1,27 +1,27 @@
 package shoal.verticles.api.ollama;
 
-import static shoal.verticles.api.http.Fields.flag;
-import static shoal.verticles.api.http.Fields.isGiven;
-import static shoal.verticles.api.http.Fields.kind;
-import static shoal.verticles.api.http.Fields.list;
-import static shoal.verticles.api.http.Fields.text;
+import static shoal.verticles.api.http.RequestFields.flag;
+import static shoal.verticles.api.http.RequestFields.isGiven;
+import static shoal.verticles.api.http.RequestFields.kind;
+import static shoal.verticles.api.http.RequestFields.list;
+import static shoal.verticles.api.http.RequestFields.text;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
-import shoal.verticles.api.generation.AnswerForm;
-import shoal.verticles.api.generation.ChatBody;
-import shoal.verticles.api.generation.Contents;
-import shoal.verticles.api.generation.Framing;
-import shoal.verticles.api.generation.GapFields;
+import shoal.verticles.api.generation.ResponseOptions;
+import shoal.verticles.api.generation.ChatBodyBuilder;
+import shoal.verticles.api.generation.ContentPartParser;
+import shoal.verticles.api.generation.StreamFraming;
+import shoal.verticles.api.generation.InfillParamsParser;
 import shoal.verticles.api.generation.GenerationRequest;
-import shoal.verticles.api.generation.ImageParts;
-import shoal.verticles.api.generation.MessageFields;
-import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.generation.ImagePartTranslator;
+import shoal.verticles.api.generation.ChatMessageNormalizer;
+import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -34,8 +34,8 @@ final class OllamaRequest {
 
     private OllamaRequest() {}
 
-    static Translation chat(ObjectNode body, Warnings warnings) {
-        ChatBody chat = settings(body);
+    static TranslatedRequest chat(ObjectNode body, RequestWarnings warnings) {
+        ChatBodyBuilder chat = settings(body);
         // Ollama's calls need no ids: results come in the order of the calls.
         var unanswered = new ArrayDeque<String>();
         List<JsonNode> messages = list(body, "messages");
@@ -49,14 +49,14 @@ final class OllamaRequest {
         return translation(GenerationRequest.chat(chat.json().set("tools", body.path("tools")), warnings), true);
     }
 
-    private static void message(ChatBody chat, JsonNode message, int index, Deque<String> unanswered) {
+    private static void message(ChatBodyBuilder chat, JsonNode message, int index, Deque<String> unanswered) {
         String path = "messages[" + index + "].";
-        String role = MessageFields.role(message, path);
+        String role = ChatMessageNormalizer.role(message, path);
         JsonNode content = withImages(message, message.path("content"));
 
         switch (role) {
             case "assistant" -> {
-                chat.thought(Contents.thought(message));
+                chat.thought(ContentPartParser.thought(message));
                 chat.message(role, content, path + "content");
                 unanswered.clear();
                 for (JsonNode call : list(message, "tool_calls")) {
@@ -83,17 +83,17 @@ final class OllamaRequest {
     }
 
     /** @param raw whether the prompt is continued as it is, without the chat template */
-    static Translation generate(ObjectNode body, boolean raw, Warnings warnings) {
-        ChatBody chat = settings(body);
+    static TranslatedRequest generate(ObjectNode body, boolean raw, RequestWarnings warnings) {
+        ChatBodyBuilder chat = settings(body);
         String prompt = isGiven(body.path("prompt")) ? text(body, "", "prompt") : "";
-        String system = Contents.text(body.path("system"), "system");
-        if (GapFields.hasSuffix(body)) {
+        String system = ContentPartParser.text(body.path("system"), "system");
+        if (InfillParamsParser.hasSuffix(body)) {
             refuse(body, "images", "pictures need the chat template, so leave suffix out");
             if (!system.isEmpty()) {
                 warnings.ignored("system", "a prompt with a suffix has no place for it");
             }
             return translation(
-                    GenerationRequest.of(chat.json(), List.of(GapFields.prompt(prompt, body)), 0, false), false);
+                    GenerationRequest.of(chat.json(), List.of(InfillParamsParser.prompt(prompt, body)), 0, false), false);
         }
         if (raw) {
             if (flag(body, "raw")) {
@@ -119,7 +119,7 @@ final class OllamaRequest {
             if (!image.isString()) {
                 throw ApiException.wrong("images", "an entry of images is " + kind(image) + ", it must be base64");
             }
-            parts.add(ImageParts.of(image.asString()));
+            parts.add(ImagePartTranslator.of(image.asString()));
         }
         if (parts.isEmpty()) {
             return content;
@@ -127,14 +127,14 @@ final class OllamaRequest {
         return content instanceof ArrayNode more ? parts.addAll(more) : isGiven(content) ? parts.add(content) : parts;
     }
 
-    private static ChatBody settings(ObjectNode body) {
+    private static ChatBodyBuilder settings(ObjectNode body) {
         JsonNode options = body.path("options");
         if (isGiven(options) && !options.isObject()) {
             throw ApiException.wrong("options", "options is " + kind(options) + ", it must be an object");
         }
-        var chat = new ChatBody(
+        var chat = new ChatBodyBuilder(
                 options instanceof ObjectNode given
-                        ? Replies.object().setAll(body).setAll(given)
+                        ? JsonResponses.object().setAll(body).setAll(given)
                         : body);
         ObjectNode json =
                 OllamaDefaults.addTo(chat.json()).put("stream", !isGiven(body.path("stream")) || flag(body, "stream"));
@@ -172,8 +172,8 @@ final class OllamaRequest {
         }
     }
 
-    private static Translation translation(GenerationRequest request, boolean chat) {
-        return new Translation(
-                request, new AnswerForm("ollama-", Framing.JSON_LINES, source -> new OllamaAnswer(source, chat), null));
+    private static TranslatedRequest translation(GenerationRequest request, boolean chat) {
+        return new TranslatedRequest(
+                request, new ResponseOptions("ollama-", StreamFraming.JSON_LINES, source -> new OllamaResponseWriter(source, chat), null));
     }
 }

@@ -1,9 +1,9 @@
 package shoal.verticles.api.ollama;
 
-import static shoal.verticles.api.http.Fields.flag;
-import static shoal.verticles.api.http.Fields.isGiven;
-import static shoal.verticles.api.http.Fields.list;
-import static shoal.verticles.api.http.Fields.text;
+import static shoal.verticles.api.http.RequestFields.flag;
+import static shoal.verticles.api.http.RequestFields.isGiven;
+import static shoal.verticles.api.http.RequestFields.list;
+import static shoal.verticles.api.http.RequestFields.text;
 
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
@@ -11,40 +11,40 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.List;
 import shoal.codec.residency.ModelCard;
-import shoal.verticles.api.generation.GapFields;
-import shoal.verticles.api.generation.Generator;
+import shoal.verticles.api.generation.InfillParamsParser;
+import shoal.verticles.api.generation.GenerationService;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.KeepAliveField;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.routing.KeepAliveParser;
 import shoal.verticles.api.routing.ModelRouter;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes and errors of Ollama's API. */
-public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies bodies) {
+public record OllamaRoutes(ModelRouter models, GenerationService generator, JsonBodyParser bodies) {
     /** The version of Ollama whose API this is. Clients compare it with the oldest that they accept. */
     private static final String VERSION = "0.14.0";
 
     public void mount(Router router) {
         router.get("/api/version")
-                .handler(request -> Replies.write(request, 200, Replies.object().put("version", VERSION)));
+                .handler(request -> JsonResponses.write(request, 200, JsonResponses.object().put("version", VERSION)));
         router.get("/api/tags")
                 .handler(request -> send(
-                        request, models.pictures().current(request).map(new OllamaModels(models.pictures())::tags)));
+                        request, models.clusterView().current(request).map(new OllamaModels(models.clusterView())::tags)));
         router.get("/api/ps")
                 .handler(request -> send(
                         request,
-                        models.pictures()
+                        models.clusterView()
                                 .current(request)
-                                .compose(models.pictures()::withUses)
-                                .map(new OllamaModels(models.pictures())::running)));
+                                .compose(models.clusterView()::withUses)
+                                .map(new OllamaModels(models.clusterView())::running)));
         router.post("/api/show")
                 .handler(request -> send(
                         request,
                         bodies.read(request)
-                                .compose(body -> models.pictures().describe(request, shownName(body)))
-                                .map(new OllamaModels(models.pictures())::show)));
+                                .compose(body -> models.clusterView().describe(request, shownName(body)))
+                                .map(new OllamaModels(models.clusterView())::show)));
         router.post("/api/chat").handler(orUnloading(this::chat, true));
         router.post("/api/generate").handler(orUnloading(this::generate, false));
     }
@@ -58,7 +58,7 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
     }
 
     public static ObjectNode error(ApiException failure) {
-        return Replies.object().put("error", failure.getMessage());
+        return JsonResponses.object().put("error", failure.getMessage());
     }
 
     /** A request without a prompt asks Ollama to load the model, or with a keep-alive of 0 to unload it. */
@@ -67,15 +67,15 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
                 .compose(body -> {
                     boolean isEmpty = chat
                             ? list(body, "messages").isEmpty()
-                            : !GapFields.hasSuffix(body)
+                            : !InfillParamsParser.hasSuffix(body)
                                     && (!isGiven(body.path("prompt"))
                                             || text(body, "", "prompt").isEmpty());
-                    boolean unloads = isEmpty && models.demand().isOn() && KeepAliveField.millis(body) == 0;
+                    boolean unloads = isEmpty && models.demand().isOn() && KeepAliveParser.millis(body) == 0;
                     if (unloads) {
-                        Keys.requireManaging(request);
+                        ApiKeyAuthenticator.requireManaging(request);
                     }
                     return unloads
-                            ? models.pictures()
+                            ? models.clusterView()
                                     .find(request, body.path("model").asString(""), _ -> false)
                                     .compose(model -> models.demand()
                                             .unload(model)
@@ -103,10 +103,10 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
     }
 
     private static Future<Boolean> done(RoutingContext request, ModelCard model, boolean chat, String reason) {
-        Replies.write(
+        JsonResponses.write(
                 request,
                 200,
-                OllamaAnswer.line(model.name(), chat, "", "", List.of())
+                OllamaResponseWriter.line(model.name(), chat, "", "", List.of())
                         .put("done", true)
                         .put("done_reason", reason));
         return Future.succeededFuture(true);
@@ -118,6 +118,6 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
     }
 
     private static void send(RoutingContext request, Future<ObjectNode> answer) {
-        answer.onFailure(request::fail).onSuccess(json -> Replies.write(request, 200, json));
+        answer.onFailure(request::fail).onSuccess(json -> JsonResponses.write(request, 200, json));
     }
 }

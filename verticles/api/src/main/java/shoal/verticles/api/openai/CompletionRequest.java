@@ -1,22 +1,22 @@
 package shoal.verticles.api.openai;
 
-import static shoal.verticles.api.http.Fields.flag;
-import static shoal.verticles.api.http.Fields.kind;
+import static shoal.verticles.api.http.RequestFields.flag;
+import static shoal.verticles.api.http.RequestFields.kind;
 
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.verticles.api.generation.AnswerForm;
-import shoal.verticles.api.generation.Framing;
-import shoal.verticles.api.generation.GapFields;
+import shoal.verticles.api.generation.ResponseOptions;
+import shoal.verticles.api.generation.StreamFraming;
+import shoal.verticles.api.generation.InfillParamsParser;
 import shoal.verticles.api.generation.GenerationRequest;
-import shoal.verticles.api.generation.ToolFields;
-import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.generation.ToolDefinitions;
+import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -27,13 +27,13 @@ final class CompletionRequest {
 
     private CompletionRequest() {}
 
-    static Translation chat(ObjectNode body, Warnings warnings) {
-        return translation(body, GenerationRequest.chat(body, warnings), true, TextAnswer.Echo.NONE);
+    static TranslatedRequest chat(ObjectNode body, RequestWarnings warnings) {
+        return translation(body, GenerationRequest.chat(body, warnings), true, TextCompletionWriter.Echo.NONE);
     }
 
-    static Translation completion(ObjectNode body) {
+    static TranslatedRequest completion(ObjectNode body) {
         boolean echo = flag(body, "echo");
-        if (echo && GapFields.hasSuffix(body)) {
+        if (echo && InfillParamsParser.hasSuffix(body)) {
             throw ApiException.wrong("echo", "echo does not go with suffix; leave one of them out");
         }
         // Evaluation programs ask so for the prompt's scores alone. Without echo, 0 means no limit.
@@ -45,7 +45,7 @@ final class CompletionRequest {
         }
         var request = GenerationRequest.of(body, prompts(body), DEFAULT_COMPLETION_TOKENS, echo);
         return translation(
-                body, request, false, echo ? new TextAnswer.Echo(request.prompts(), promptOnly) : TextAnswer.Echo.NONE);
+                body, request, false, echo ? new TextCompletionWriter.Echo(request.prompts(), promptOnly) : TextCompletionWriter.Echo.NONE);
     }
 
     private static List<Local.Prompt> prompts(ObjectNode body) {
@@ -62,16 +62,16 @@ final class CompletionRequest {
             throw ApiException.wrong(
                     "prompt", "prompt is " + kind(one) + ", it must be one text, token ids, or a list of either");
         }
-        if (one.isArray() && GapFields.hasSuffix(body)) {
+        if (one.isArray() && InfillParamsParser.hasSuffix(body)) {
             throw ApiException.wrong("suffix", "suffix goes with a prompt that is a text, not with token ids");
         }
         return one.isString()
-                ? GapFields.prompt(one.asString(), body)
-                : new Local.Prompt.Tokens(Fields.tokenIds(one, "prompt"));
+                ? InfillParamsParser.prompt(one.asString(), body)
+                : new Local.Prompt.Tokens(RequestFields.tokenIds(one, "prompt"));
     }
 
-    private static Translation translation(
-            ObjectNode body, GenerationRequest request, boolean chat, TextAnswer.Echo echo) {
+    private static TranslatedRequest translation(
+            ObjectNode body, GenerationRequest request, boolean chat, TextCompletionWriter.Echo echo) {
         JsonNode stream = body.path("stream_options");
         boolean resumable = request.stream() && flag(stream, "resumable");
         if (resumable && !echo.prompts().isEmpty()) {
@@ -79,41 +79,41 @@ final class CompletionRequest {
         }
         Set<String> customTools = body.path("tools")
                 .valueStream()
-                .filter(tool -> chat && ToolFields.isCustom(tool))
-                .map(tool -> ToolFields.function(tool, "tools[].").path("name").asString())
+                .filter(tool -> chat && ToolDefinitions.isCustom(tool))
+                .map(tool -> ToolDefinitions.function(tool, "tools[].").path("name").asString())
                 .collect(Collectors.toSet());
         if (resumable && !customTools.isEmpty()) {
             throw ApiException.wrong("tools", "a stream with custom tools is not resumable; leave one of them out");
         }
-        var options = new CompletionAnswer.Options(
+        var options = new CompletionWriter.Options(
                 request.stream() && flag(stream, "include_usage"),
                 request.logProbabilities(),
                 request.samplesPerPrompt(),
-                chat && ToolFields.areFunctions(body),
+                chat && ToolDefinitions.areFunctions(body),
                 customTools);
-        return new Translation(request, form(chat, options, echo, resumable));
+        return new TranslatedRequest(request, form(chat, options, echo, resumable));
     }
 
-    static AnswerForm inherited(JsonNode journal) {
+    static ResponseOptions inherited(JsonNode journal) {
         return form(
                 flag(journal, "chat"),
-                new CompletionAnswer.Options(
+                new CompletionWriter.Options(
                         flag(journal, "usage"), flag(journal, "chances"), 1, flag(journal, "functions"), Set.of()),
-                TextAnswer.Echo.NONE,
+                TextCompletionWriter.Echo.NONE,
                 true);
     }
 
-    private static AnswerForm form(
-            boolean chat, CompletionAnswer.Options options, TextAnswer.Echo echo, boolean resumable) {
-        ObjectNode journal = Replies.object()
+    private static ResponseOptions form(
+            boolean chat, CompletionWriter.Options options, TextCompletionWriter.Echo echo, boolean resumable) {
+        ObjectNode journal = JsonResponses.object()
                 .put("chat", chat)
                 .put("usage", options.usageInStream())
                 .put("chances", options.logProbabilities())
                 .put("functions", options.functions());
-        return new AnswerForm(
+        return new ResponseOptions(
                 chat ? "chatcmpl-" : "cmpl-",
-                Framing.NUMBERED_EVENTS,
-                source -> chat ? new ChatAnswer(source, options) : new TextAnswer(source, options, echo),
+                StreamFraming.NUMBERED_EVENTS,
+                source -> chat ? new ChatCompletionWriter(source, options) : new TextCompletionWriter(source, options, echo),
                 resumable ? journal : null);
     }
 }

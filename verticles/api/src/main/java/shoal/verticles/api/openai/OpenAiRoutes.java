@@ -4,29 +4,29 @@ import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.function.Function;
-import shoal.verticles.api.generation.Generator;
-import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.AbsentRequester;
+import shoal.verticles.api.generation.GenerationService;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.routing.BackgroundRequester;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes of OpenAI's API. */
-public record OpenAiRoutes(ModelRouter models, Generator generator) {
+public record OpenAiRoutes(ModelRouter models, GenerationService generator) {
     public void mount(Router router) {
         var store = new ResponseStore(ResponseStore.CAPACITY);
         router.post("/v1/chat/completions").handler(models.owning(generator.route(CompletionRequest::chat)));
         router.post("/v1/completions")
                 .handler(models.owning(generator.route((body, _) -> CompletionRequest.completion(body))));
-        Function<RoutingContext, ResponseSharing> sharing =
-                request -> new ResponseSharing(store.of(models.pictures().user(request)), models);
+        Function<RoutingContext, ResponseStoreSharing> sharing =
+                request -> new ResponseStoreSharing(store.of(models.clusterView().user(request)), models);
         router.post("/v1/responses").handler(models.owning((request, body, model) -> {
-            ResponseSharing own = sharing.apply(request);
+            ResponseStoreSharing own = sharing.apply(request);
             ModelRouter.Route respond =
-                    generator.route((read, warnings) -> new ResponseRequest(read, own.store(), warnings).translate());
+                    generator.route((read, warnings) -> new ResponsesApiRequest(read, own.store(), warnings).translate());
             return own.fetch(body).compose(_ -> respond.answer(request, body, model));
         }));
-        router.get(ResponseSharing.PATH + ":id")
+        router.get(ResponseStoreSharing.PATH + ":id")
                 .handler(request -> sharing.apply(request).tell(request));
         router.get("/v1/models").handler(this::listModels);
         router.get("/v1/models/:id").handler(this::showModel);
@@ -36,7 +36,7 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
     }
 
     /** Streams a chat's or a text's completion to this machine itself. */
-    public Future<?> complete(AbsentRequester requester, ObjectNode body) {
+    public Future<?> complete(BackgroundRequester requester, ObjectNode body) {
         return generator.stream(
                 requester,
                 body,
@@ -44,19 +44,19 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
     }
 
     private void showModel(RoutingContext request) {
-        models.pictures()
+        models.clusterView()
                 .describe(request, request.pathParam("id"))
                 .onFailure(request::fail)
-                .onSuccess(model -> Replies.write(request, 200, ModelJson.entry(model)));
+                .onSuccess(model -> JsonResponses.write(request, 200, ModelJson.entry(model)));
     }
 
     private void listModels(RoutingContext request) {
-        models.pictures()
+        models.clusterView()
                 .current(request)
-                .compose(swarm -> models.pictures().isForwarded(request)
+                .compose(swarm -> models.clusterView().isForwarded(request)
                         ? Future.succeededFuture(ModelJson.listForPoll(swarm))
-                        : models.pictures().listed(swarm).map(ModelJson::list))
+                        : models.clusterView().listed(swarm).map(ModelJson::list))
                 .onFailure(request::fail)
-                .onSuccess(list -> Replies.write(request, 200, list));
+                .onSuccess(list -> JsonResponses.write(request, 200, list));
     }
 }

@@ -21,10 +21,10 @@ import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.routing.Pictures;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -47,7 +47,7 @@ public final class CopyRoutes {
     private final CommandBus bus;
     private final @Nullable ShardStore store;
     private final Supplier<ModelList> models;
-    private final Pictures pictures;
+    private final ClusterStateView clusterView;
     private final FileResponses responses;
     private final boolean hasWebRtc;
 
@@ -56,12 +56,12 @@ public final class CopyRoutes {
             CommandBus bus,
             @Nullable ShardStore store,
             Supplier<ModelList> models,
-            Pictures pictures,
+            ClusterStateView clusterView,
             Profile profile) {
         this.bus = bus;
         this.store = store;
         this.models = models;
-        this.pictures = pictures;
+        this.clusterView = clusterView;
         responses = new FileResponses(bus, profile.upload());
         hasWebRtc = profile.webrtc().enabled();
     }
@@ -69,7 +69,7 @@ public final class CopyRoutes {
     /** @param hasTabs whether tabs are introduced to each other, and so learn each other's addresses */
     record Copy(Frame.FileEntry file, boolean hasTabs) {}
 
-    public void mount(Router router, PeerRoute peers, JsonBodies bodies) {
+    public void mount(Router router, PeerRoute peers, JsonBodyParser bodies) {
         var lobby = new TabLobby();
         router.get(PATH).handler(admitted((request, copy) -> invite(request, copy, peers)));
         router.get(PATH + "/torrent").handler(admitted(this::sendTorrent));
@@ -80,12 +80,12 @@ public final class CopyRoutes {
         }));
         router.post(PATH + "/tabs")
                 .handler(admitted((request, copy) -> bodies.read(request)
-                        .map(signal -> Replies.object().put("passed", lobby.pass(roomOf(copy), signal)))
-                        .onSuccess(json -> Replies.write(request, 200, json))));
+                        .map(signal -> JsonResponses.object().put("passed", lobby.pass(roomOf(copy), signal)))
+                        .onSuccess(json -> JsonResponses.write(request, 200, json))));
     }
 
     private Handler<RoutingContext> admitted(BiFunction<RoutingContext, Copy, Future<?>> answer) {
-        return request -> pictures.whole(false)
+        return request -> clusterView.whole(false)
                 .map(swarm -> allowed(request, swarm.inventory().isPrivate()))
                 .compose(copy -> answer.apply(request, copy).mapEmpty())
                 .onFailure(request::fail);
@@ -94,9 +94,9 @@ public final class CopyRoutes {
     private Future<?> invite(RoutingContext request, Copy copy, PeerRoute peers) {
         return metainfo(request, copy.file).onSuccess(file -> {
             ObjectNode json =
-                    Replies.object().put("magnet", file.magnetLink().toString()).put("tabs", copy.hasTabs);
+                    JsonResponses.object().put("magnet", file.magnetLink().toString()).put("tabs", copy.hasTabs);
             request.response().putHeader("Cache-Control", "no-store");
-            Replies.write(request, 200, copy.hasTabs ? peers.withIce(json) : json);
+            JsonResponses.write(request, 200, copy.hasTabs ? peers.withIce(json) : json);
         });
     }
 
@@ -119,7 +119,7 @@ public final class CopyRoutes {
             throw ApiException.of(
                     501, "not_implemented", "this Shoal was built without wllama. Build it on a machine that has npm");
         }
-        requireRights(Keys.personOf(request), isPrivate);
+        requireRights(ApiKeyAuthenticator.personOf(request), isPrivate);
         Stream<ModelFiles> listed = models.get().listed().stream().flatMap(entry -> Stream.ofNullable(entry.files()));
         return new Copy(weightsOf(listed, request.pathParam("digest")), hasWebRtc && !isPrivate);
     }
@@ -205,6 +205,6 @@ public final class CopyRoutes {
                         502,
                         "pieces_missing",
                         "this machine cannot get all of the model: "
-                                + pictures.spell(String.valueOf(failure.getMessage())))));
+                                + clusterView.spell(String.valueOf(failure.getMessage())))));
     }
 }

@@ -12,10 +12,10 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Right;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.Replies;
-import shoal.verticles.api.http.RouteRights;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.order.InstallLine;
@@ -26,7 +26,7 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Lists a swarm's members, and takes the orders of this machine's user: invitations, the list of people, and the GPU. */
-public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights, Profile profile, boolean hasRoster) {
+public record MemberRoutes(CommandBus bus, JsonBodyParser bodies, RoutePermissions rights, Profile profile, boolean hasRoster) {
     private static final Duration VALID = Duration.ofHours(24);
 
     /** The light margin that a QR code needs, in modules. */
@@ -57,7 +57,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
             throw ApiException.notFound("a role's process has no members; start the swarm with shoal up");
         }
         request.response().putHeader("Cache-Control", "no-store");
-        json.apply(request).onFailure(request::fail).onSuccess(body -> Replies.write(request, 200, body));
+        json.apply(request).onFailure(request::fail).onSuccess(body -> JsonResponses.write(request, 200, body));
     }
 
     private Future<ObjectNode> members(RoutingContext request) {
@@ -68,7 +68,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
     }
 
     private boolean mayInvite(Reply.Members members, RoutingContext request) {
-        return members.mayInvite() && rights.is(RouteRights.Caller.OWN_USER, request);
+        return members.mayInvite() && rights.is(RoutePermissions.Caller.OWN_USER, request);
     }
 
     private Future<ObjectNode> invite(RoutingContext request) {
@@ -82,7 +82,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                     }
                     return bodies.read(request);
                 })
-                .compose(body -> invite(invitation(Fields.text(body, "", "role")), Fields.flag(body, "install")));
+                .compose(body -> invite(invitation(RequestFields.text(body, "", "role")), RequestFields.flag(body, "install")));
     }
 
     private Future<ObjectNode> invite(Order.Invite order, boolean installs) {
@@ -101,19 +101,19 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
 
     private Future<ObjectNode> answerGpuOffer(RoutingContext request) {
         return bodies.read(request)
-                .compose(body -> give(new Order.InstallGgml(Fields.flag(body, "install"))))
+                .compose(body -> give(new Order.InstallGgml(RequestFields.flag(body, "install"))))
                 .map(MemberRoutes::json);
     }
 
     private Future<ObjectNode> addPerson(RoutingContext request) {
         return bodies.read(request)
                 .compose(body ->
-                        give(new Order.AddPerson(Fields.text(body, "", "name"), false, null, mayManage(body), null)))
+                        give(new Order.AddPerson(RequestFields.text(body, "", "name"), false, null, mayManage(body), null)))
                 .map(made -> withQrCode(made, Objects.requireNonNull(made.link())));
     }
 
     private static @Nullable Boolean mayManage(ObjectNode body) {
-        return body.hasNonNull("may_manage") ? Boolean.valueOf(Fields.flag(body, "may_manage")) : null;
+        return body.hasNonNull("may_manage") ? Boolean.valueOf(RequestFields.flag(body, "may_manage")) : null;
     }
 
     private Future<ObjectNode> setPerson(RoutingContext request) {
@@ -122,7 +122,7 @@ public record MemberRoutes(CommandBus bus, JsonBodies bodies, RouteRights rights
                         request.pathParam("name"),
                         mayManage(body),
                         body.hasNonNull("daily_tokens")
-                                ? Long.valueOf(Fields.whole(body, "daily_tokens", 0, 0, Integer.MAX_VALUE))
+                                ? Long.valueOf(RequestFields.whole(body, "daily_tokens", 0, 0, Integer.MAX_VALUE))
                                 : null)))
                 .map(MemberRoutes::json);
     }

@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Visitors;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
 
 /** Serves the page's files from the jar. They hold no data, so they need no key. */
 public final class PageFiles {
@@ -48,7 +48,7 @@ public final class PageFiles {
     private static final int PART_BYTES = 32 << 10;
 
     private final Supplier<List<String>> sources;
-    private final Visitors visitors;
+    private final AnonymousConnectionLimiter visitors;
 
     /** All downloads of a file share one copy, which the JVM may drop once they have ended. */
     private final Map<String, SoftReference<Content>> contents = new HashMap<>();
@@ -56,7 +56,7 @@ public final class PageFiles {
     private record Content(Buffer bytes, String tag) {}
 
     /** @param sources where else the page may connect at present, as sources of a security policy */
-    public PageFiles(Visitors visitors, Supplier<List<String>> sources) {
+    public PageFiles(AnonymousConnectionLimiter visitors, Supplier<List<String>> sources) {
         this.visitors = visitors;
         this.sources = sources;
     }

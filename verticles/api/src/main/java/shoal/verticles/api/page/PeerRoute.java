@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.routing.Pictures;
+import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.IceServers;
@@ -93,9 +93,9 @@ public final class PeerRoute {
     }
 
     /** @param fileOf gives the file of a model that is listed under another name */
-    public void mount(Router router, Pictures pictures) {
+    public void mount(Router router, ClusterStateView clusterView) {
         router.get("/v1/shoal/peer")
-                .handler(request -> pictures.whole(false)
+                .handler(request -> clusterView.whole(false)
                         .compose(swarm ->
                                 answer(request, swarm.fileOf(request.request().getParam("model", ""))))
                         .onFailure(request::fail));

@@ -12,10 +12,10 @@ import shoal.codec.member.Member;
 import shoal.codec.people.Person;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.Fields;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -28,8 +28,8 @@ import tools.jackson.databind.node.ObjectNode;
 /** Turns a person's link into a key, tells a client who it is, and clears its caches. @param people null in a role's process */
 public record PeopleRoutes(
         CommandBus bus,
-        JsonBodies bodies,
-        Keys keys,
+        JsonBodyParser bodies,
+        ApiKeyAuthenticator keys,
         @Nullable PeopleBook people) {
     /** Anybody may send this body, so it is small. */
     private static final int MAX_BYTES = 4096;
@@ -38,17 +38,17 @@ public record PeopleRoutes(
     public void mount(Router router) {
         router.post("/v1/shoal/keys")
                 .handler(BodyHandler.create(false).setBodyLimit(MAX_BYTES))
-                .handler(JsonBodies::requireType)
+                .handler(JsonBodyParser::requireType)
                 .handler(request -> bodies.read(request)
                         .compose(body -> redeem(request, body))
                         .onFailure(request::fail));
         router.get("/v1/shoal/me").handler(this::me);
-        router.post("/v1/shoal/me/clear-cache").handler(JsonBodies::requireType).handler(this::clearCache);
+        router.post("/v1/shoal/me/clear-cache").handler(JsonBodyParser::requireType).handler(this::clearCache);
     }
 
     /** No stranger's ticket gets further than this machine. */
     private Future<?> redeem(RoutingContext request, ObjectNode body) {
-        String ticket = Fields.text(body, "", "ticket").strip().toLowerCase(Locale.ROOT);
+        String ticket = RequestFields.text(body, "", "ticket").strip().toLowerCase(Locale.ROOT);
         if (people == null
                 || people.all().withTicket(ticket, people.nowSeconds()).isEmpty()) {
             keys.slowly(request, ticket, () -> request.fail(refusal(PeopleKeys.invalidLink())));
@@ -58,7 +58,7 @@ public record PeopleRoutes(
         return bus.ask(Addresses.REDEEM_LINK, new Local.RedeemLink(ticket, device))
                 .recover(failure -> Future.failedFuture(refusal(failure)))
                 .onSuccess(given ->
-                        write(request, Replies.object().put("key", given.key()).put("name", given.name())));
+                        write(request, JsonResponses.object().put("key", given.key()).put("name", given.name())));
     }
 
     private static ApiException refusal(Throwable failure) {
@@ -69,12 +69,12 @@ public record PeopleRoutes(
     }
 
     private void me(RoutingContext request) {
-        Person person = Keys.personOf(request);
+        Person person = ApiKeyAuthenticator.personOf(request);
         write(
                 request,
-                Replies.object()
+                JsonResponses.object()
                         .put("name", person == null ? null : person.name())
-                        .put("may_manage", Keys.mayManage(request))
+                        .put("may_manage", ApiKeyAuthenticator.mayManage(request))
                         .put("daily_tokens", person == null ? 0 : person.dailyTokens())
                         .put(
                                 "tokens_today",
@@ -91,9 +91,9 @@ public record PeopleRoutes(
                     "not_supported",
                     "a cluster of roles has no common record of caches. On each node, run: shoal prefix rm --kept");
         }
-        bus.give(new Order.ClearCaches(Keys.personOf(request) instanceof Person person ? person.user() : ""))
+        bus.give(new Order.ClearCaches(ApiKeyAuthenticator.personOf(request) instanceof Person person ? person.user() : ""))
                 .onSuccess(machines -> {
-                    ObjectNode json = Replies.object()
+                    ObjectNode json = JsonResponses.object()
                             .put("cleared", machines.cleared().size())
                             .put("pending", machines.pending().size())
                             .put("older", machines.older().size());
@@ -109,6 +109,6 @@ public record PeopleRoutes(
 
     private static void write(RoutingContext request, ObjectNode json) {
         request.response().putHeader("Cache-Control", "no-store");
-        Replies.write(request, 200, json);
+        JsonResponses.write(request, 200, json);
     }
 }

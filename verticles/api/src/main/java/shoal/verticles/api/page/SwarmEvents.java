@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.wire.Role;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -40,7 +40,7 @@ final class SwarmEvents {
         last = now;
         double seconds = Math.max(1, now.nanos() - before.nanos()) / 1e9;
         Local.SwarmState state = now.state();
-        ObjectNode json = Replies.object()
+        ObjectNode json = JsonResponses.object()
                 .put("coordinator", self.toHex())
                 .put("model", state.model())
                 .put("ready", state.ready())

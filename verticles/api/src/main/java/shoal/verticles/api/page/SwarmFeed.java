@@ -22,7 +22,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.OwnCoordinator;
+import shoal.verticles.api.routing.LocalJobSubmitter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -43,7 +43,7 @@ public final class SwarmFeed {
     private final ApiMetrics metrics;
     private final NodeId self;
     private final Profile profile;
-    private final OwnCoordinator own;
+    private final LocalJobSubmitter own;
     /** By the files of the models that they watch; empty for the default one. */
     private final Map<String, Set<HttpServerResponse>> viewers = new HashMap<>();
 
@@ -65,7 +65,7 @@ public final class SwarmFeed {
         bus.onBroadcast(this::heard);
         router.get("/v1/shoal/events").handler(request -> {
             String name = request.request().getParam("model", "");
-            models.pictures()
+            models.clusterView()
                     .about(request, name)
                     .compose(swarm -> {
                         String file = swarm.overview(name).file();
@@ -121,7 +121,7 @@ public final class SwarmFeed {
             viewers.remove(model);
             return;
         }
-        models.pictures()
+        models.clusterView()
                 .whole(false)
                 .compose(swarm -> {
                     SwarmPicture.Overview shown = swarm.overview(model);
@@ -176,7 +176,7 @@ public final class SwarmFeed {
             json.putNull("problem");
         } else {
             json.putObject("problem")
-                    .put("message", models.pictures().spell(waitingReason.isEmpty() ? state.trouble() : waitingReason))
+                    .put("message", models.clusterView().spell(waitingReason.isEmpty() ? state.trouble() : waitingReason))
                     .put("remedy", remedy(state, waitingReason));
         }
         return "data: " + json + "\n\n";
@@ -188,8 +188,8 @@ public final class SwarmFeed {
                     ? ""
                     : "The rendezvous must have the model in its seed directory. It takes a while to hash a large one.";
         }
-        if (!models.pictures().remedy(state).isEmpty()) {
-            return models.pictures().remedy(state);
+        if (!models.clusterView().remedy(state).isEmpty()) {
+            return models.clusterView().remedy(state);
         }
         long nodes = state.nodes().stream()
                 .filter(each -> each.role().equals(Role.NODE.text()))

@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.Map;
 import shoal.codec.tracker.SignalRooms;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.KeepAlive;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.KeepAliveTimer;
+import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -35,15 +35,15 @@ final class TabLobby {
         }
         var member = rooms.join(response, room);
         members.put(member.peerId(), member);
-        Replies.comment(request, "keep-alive");
+        JsonResponses.comment(request, "keep-alive");
         var keepAlive =
-                new KeepAlive(request.vertx(), KeepAlive.INTERVAL, () -> Replies.comment(request, "keep-alive"));
+                new KeepAliveTimer(request.vertx(), KeepAliveTimer.INTERVAL, () -> JsonResponses.comment(request, "keep-alive"));
         request.addEndHandler(_ -> {
             keepAlive.stop();
             rooms.leave(member);
             members.remove(member.peerId());
         });
-        ObjectNode greeting = Replies.object().put("id", member.peerId());
+        ObjectNode greeting = JsonResponses.object().put("id", member.peerId());
         rooms.neighbours(member).forEach(greeting.putArray("tabs")::add);
         send(response, greeting);
     }
@@ -60,7 +60,7 @@ final class TabLobby {
         return sender != null
                 && sender.modelId().equals(room)
                 && rooms.find(sender, signal.path("to").stringValue("")) instanceof HttpServerResponse receiver
-                && send(receiver, Replies.object().put("from", sender.peerId()).put(kind, text));
+                && send(receiver, JsonResponses.object().put("from", sender.peerId()).put(kind, text));
     }
 
     private static boolean send(HttpServerResponse tab, ObjectNode event) {

@@ -9,8 +9,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
-import shoal.verticles.api.http.Keys;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.node.ObjectNode;
@@ -22,7 +22,7 @@ final class HttpRequester extends Requester {
     private final @Nullable NodeId forwarder;
 
     HttpRequester(RoutingContext request, String user, @Nullable NodeId forwarder) {
-        super(user, Keys.personOf(request), RequestSpans.context(request));
+        super(user, ApiKeyAuthenticator.personOf(request), RequestSpans.context(request));
         this.request = request;
         this.forwarder = forwarder;
         response = request.response();
@@ -68,13 +68,13 @@ final class HttpRequester extends Requester {
             // A load may fail. Ollama's clients wait without a limit, and take only an error status for an error.
             return;
         }
-        OnDemand.tellWhy(this, why);
+        OnDemandModelLoader.tellWhy(this, why);
         if (!body.path("stream").asBoolean(isOllamas && !path.startsWith("/api/embed"))) {
-            Replies.pad(request);
+            JsonResponses.pad(request);
         } else if (isOllamas) {
-            Replies.padLine(request);
+            JsonResponses.padLine(request);
         } else {
-            Replies.comment(request, why);
+            JsonResponses.comment(request, why);
         }
     }
 
@@ -97,8 +97,8 @@ final class HttpRequester extends Requester {
     }
 
     @Override
-    HandedOn.Sink sink(FrameStream stream) {
-        return new HandedOn.Sink() {
+    ProxiedRequest.Sink sink(FrameStream stream) {
+        return new ProxiedRequest.Sink() {
             private String ending = "";
 
             @Override
@@ -109,7 +109,7 @@ final class HttpRequester extends Requester {
             @Override
             public void head(int status, String type) {
                 if (!response.headWritten()) {
-                    Replies.setStatus(response, status).setChunked(true);
+                    JsonResponses.setStatus(response, status).setChunked(true);
                     if (!type.isEmpty()) {
                         response.putHeader("Content-Type", type);
                     }

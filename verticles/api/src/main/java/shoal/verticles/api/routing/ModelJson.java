@@ -8,7 +8,7 @@ import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.node.ObjectNode;
 
 /** A model in the JSON of the HTTP APIs. */
@@ -18,7 +18,7 @@ public final class ModelJson {
     /** The entry in {@code /v1/models}. Clients look for the context length under OpenRouter's or vLLM's name. */
     public static ObjectNode entry(ModelCard model) {
         ModelFacts facts = model.facts();
-        ObjectNode entry = Replies.object()
+        ObjectNode entry = JsonResponses.object()
                 .put("id", model.name())
                 .put("object", "model")
                 .put("created", 0)
@@ -52,7 +52,7 @@ public final class ModelJson {
     }
 
     public static ObjectNode list(List<ModelCard> models) {
-        ObjectNode list = Replies.object().put("object", "list");
+        ObjectNode list = JsonResponses.object().put("object", "list");
         list.putArray("data").addAll(models.stream().map(ModelJson::entry).toList());
         return list;
     }

@@ -16,9 +16,9 @@ import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.Routing;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.JsonBodies;
-import shoal.verticles.api.requests.OpenRequest;
-import shoal.verticles.api.requests.OpenRequests;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.requests.InFlightRequest;
+import shoal.verticles.api.requests.InFlightRequests;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -34,13 +34,13 @@ public final class ModelRouter {
     /** A request whose coordinator has changed on its way waits for the load again.  */
     private static final int MOST_ADMISSIONS = 3;
 
-    private final JsonBodies bodies;
-    private final Pictures pictures;
-    private final ProxyClient proxy;
-    private final OwnCoordinator own;
-    private final OnDemand demand;
-    private final Meter meter;
-    private final OpenRequests requests;
+    private final JsonBodyParser bodies;
+    private final ClusterStateView clusterView;
+    private final CoordinatorProxyClient proxy;
+    private final LocalJobSubmitter own;
+    private final OnDemandModelLoader demand;
+    private final TokenQuotaMeter meter;
+    private final InFlightRequests requests;
     private final RequestQueues queues;
 
     /** Answers a request for a model. A failure, thrown or returned, is sent to the client. */
@@ -50,33 +50,33 @@ public final class ModelRouter {
     }
 
     public ModelRouter(
-            JsonBodies bodies,
-            Pictures pictures,
-            ProxyClient proxy,
-            OwnCoordinator own,
-            OnDemand demand,
-            Meter meter,
-            OpenRequests requests,
+            JsonBodyParser bodies,
+            ClusterStateView clusterView,
+            CoordinatorProxyClient proxy,
+            LocalJobSubmitter own,
+            OnDemandModelLoader demand,
+            TokenQuotaMeter meter,
+            InFlightRequests requests,
             RequestQueues queues) {
         this.queues = queues;
         this.requests = requests;
         this.meter = meter;
         this.bodies = bodies;
-        this.pictures = pictures;
+        this.clusterView = clusterView;
         this.proxy = proxy;
         this.own = own;
         this.demand = demand;
     }
 
-    public Pictures pictures() {
-        return pictures;
+    public ClusterStateView clusterView() {
+        return clusterView;
     }
 
-    public ProxyClient proxy() {
+    public CoordinatorProxyClient proxy() {
         return proxy;
     }
 
-    public OwnCoordinator here() {
+    public LocalJobSubmitter here() {
         return own;
     }
 
@@ -93,7 +93,7 @@ public final class ModelRouter {
         return requests.isOpen();
     }
 
-    public OnDemand demand() {
+    public OnDemandModelLoader demand() {
         return demand;
     }
 
@@ -130,32 +130,32 @@ public final class ModelRouter {
      *
      * @param awaited is told now and then what a silent answer waits for, in machines' names
      */
-    public OwnedAnswer own(
+    public JobFailoverDriver own(
             @Nullable Requester request,
             ModelCard model,
             Local.Job job,
             Consumer<Local> client,
             Consumer<String> awaited) {
-        Meter.Tab tab = meter.open(
-                Meter.isFree(request)
+        TokenQuotaMeter.Tab tab = meter.open(
+                TokenQuotaMeter.isFree(request)
                         ? ""
                         : request != null
                                 ? request.user()
                                 : job instanceof Local.StartGeneration text
                                         ? text.client().user()
                                         : "");
-        AbsentRequester absent = request instanceof AbsentRequester it ? it : null;
-        var answer = new OwnedAnswer(
+        BackgroundRequester absent = request instanceof BackgroundRequester it ? it : null;
+        var answer = new JobFailoverDriver(
                 proxy,
                 own,
                 model,
                 absent == null ? job : job.as(job.id(), absent.resumed()),
                 tab,
-                request != null && request.listed instanceof OpenRequest open
+                request != null && request.listed instanceof InFlightRequest open
                         ? open
                         : requests.open(job.user(), model.file(), null),
                 absent == null ? client : ((Consumer<Local>) absent::hear).andThen(client),
-                why -> awaited.accept(pictures.spell(why)));
+                why -> awaited.accept(clusterView.spell(why)));
         answer.begin(request == null || request.coordinator == null ? proxy.own() : request.coordinator);
         if (request != null) {
             request.refusal.onSuccess(answer::refuse);
@@ -164,14 +164,14 @@ public final class ModelRouter {
     }
 
     /** As {@link #owning}, without an HTTP request. @param route starts the jobs, unless the whole request is handed on */
-    public Future<Boolean> answer(AbsentRequester request, ObjectNode body, Function<ModelCard, Future<?>> route) {
+    public Future<Boolean> answer(BackgroundRequester request, ObjectNode body, Function<ModelCard, Future<?>> route) {
         return dispatch(request, body, route, _ -> false, true);
     }
 
     private Future<Boolean> answer(
             RoutingContext request, ObjectNode body, Route route, Predicate<String> meansDefault, boolean isJob) {
         return dispatch(
-                pictures.requester(request), body, model -> route.answer(request, body, model), meansDefault, isJob);
+                clusterView.requester(request), body, model -> route.answer(request, body, model), meansDefault, isJob);
     }
 
     /** The model stays loaded until the response is over. Another machine sees to that for what it hands on. */
@@ -185,7 +185,7 @@ public final class ModelRouter {
             requests.requireOpen(request::putHeader);
             meter.requireTokens(request);
         }
-        return pictures.find(request.isForwarded(), body.path("model").asString(""), meansDefault)
+        return clusterView.find(request.isForwarded(), body.path("model").asString(""), meansDefault)
                 .compose(model -> Future.future(done -> {
                     if (isJob && !request.isOver()) {
                         list(request, model, done::tryFail);
@@ -197,11 +197,11 @@ public final class ModelRouter {
     }
 
     private void list(Requester request, ModelCard model, Consumer<ApiException> fail) {
-        OpenRequest open = requests.open(request.user(), model.file(), request.forwarder());
+        InFlightRequest open = requests.open(request.user(), model.file(), request.forwarder());
         request.listed = open;
         open.answers(fail);
         request.onEnd(_ -> open.answered());
-        if (request instanceof AbsentRequester absent) {
+        if (request instanceof BackgroundRequester absent) {
             open.recordedBy(absent.copied());
         }
     }
@@ -241,25 +241,25 @@ public final class ModelRouter {
             if (request.isOver()) {
                 return Future.succeededFuture(true); // No end of the response would release the model.
             }
-            SwarmModel listed = pictures.stored(model.file()).orElse(null);
+            SwarmModel listed = clusterView.stored(model.file()).orElse(null);
             if (!demand.isOn() || request.isForwarded() || listed == null) {
                 return begin(new Routing.Wish(model.file(), isJob, null, Set.of()));
             }
             boolean isFirst = ++admissions == 1;
-            return demand.acquire(request, body, model, listed.kept(), pictures::spell)
+            return demand.acquire(request, body, model, listed.kept(), clusterView::spell)
                     .compose(
                             _ -> begin(new Routing.Wish(model.file(), isJob, null, Set.of()))
                                     .recover(failure ->
                                             isFirst ? demand.blameFiles(model, failure) : Future.failedFuture(failure)),
                             // The machine with the files may only sleep.
-                            refusal -> pictures.of(request.isForwarded(), false)
+                            refusal -> clusterView.of(request.isForwarded(), false)
                                     .compose(swarm -> isFirst ? wake(swarm, model) : Future.succeededFuture(false))
                                     .otherwise(false)
                                     .compose(woke -> woke ? admit(model, isJob) : Future.failedFuture(refusal)));
         }
 
         private Future<Boolean> begin(Routing.Wish wish) {
-            return pictures.of(request.isForwarded(), false).compose(swarm -> {
+            return clusterView.of(request.isForwarded(), false).compose(swarm -> {
                 sinceNanos = System.nanoTime();
                 ModelCard model = swarm.model(wish.file());
                 return model.ready()
@@ -283,7 +283,7 @@ public final class ModelRouter {
         }
 
         private Future<Boolean> look(Routing.Wish wish, boolean confirmed) {
-            return pictures.of(request.isForwarded(), confirmed).compose(swarm -> follow(swarm, wish, confirmed));
+            return clusterView.of(request.isForwarded(), confirmed).compose(swarm -> follow(swarm, wish, confirmed));
         }
 
         /** Only a confirmed picture refuses. The machine that has handed a request on does the waiting. */
@@ -313,25 +313,25 @@ public final class ModelRouter {
                                         return look(wish.without(there), false);
                                     }));
                 case Routing.Route.Wait() ->
-                    proxy.vertx().timer(ProxyClient.WATCH_MILLIS).compose(_ -> look(wish, false));
+                    proxy.vertx().timer(CoordinatorProxyClient.WATCH_MILLIS).compose(_ -> look(wish, false));
                 case Routing.Route.Refuse _ when !confirmed -> look(wish, true);
                 case Routing.Route.Refuse _
                 when admissions > 0
                         && admissions < MOST_ADMISSIONS
                         && lost == null
-                        && pictures.stored(wish.file()).isPresent()
+                        && clusterView.stored(wish.file()).isPresent()
                         && swarm.loads().stream()
                                 .anyMatch(load -> load.file().equals(wish.file()) && load.advances()) ->
                     admit(model, wish.isJob());
                 case Routing.Route.Refuse(String why) ->
                     Future.failedFuture(
                             lost == null
-                                    ? ApiException.notReady(pictures.spell(why))
+                                    ? ApiException.notReady(clusterView.spell(why))
                                     : ApiException.of(
                                             502,
                                             "server_error",
                                             "the machine that coordinates this model did not answer: "
-                                                    + pictures.spell(String.valueOf(lost.getMessage()))
+                                                    + clusterView.spell(String.valueOf(lost.getMessage()))
                                                     + "; ask again"));
             };
         }

@@ -10,17 +10,17 @@ import shoal.codec.base.NodeId;
 import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
-import shoal.verticles.api.requests.OpenRequest;
+import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Who waits for a request on its way through queue, load and routing: an HTTP client, or this machine in a client's place. One event loop. */
-public abstract sealed class Requester permits HttpRequester, AbsentRequester {
+public abstract sealed class Requester permits HttpRequester, BackgroundRequester {
     /** The coordinator that the request's jobs go to first; null for this machine's. */
     @Nullable NodeId coordinator;
 
     /** The request's entry in {@code shoal ps}; null unless it asks for text or vectors. */
-    @Nullable OpenRequest listed;
+    @Nullable InFlightRequest listed;
 
     /** The number of the admission that keeps the request's model loaded. */
     @Nullable Long admission;
@@ -38,7 +38,7 @@ public abstract sealed class Requester permits HttpRequester, AbsentRequester {
         this.trace = trace;
     }
 
-    /** As {@link Pictures#user}. */
+    /** As {@link ClusterStateView#user}. */
     public final String user() {
         return user;
     }
@@ -90,5 +90,5 @@ public abstract sealed class Requester permits HttpRequester, AbsentRequester {
     abstract Frame.DoorAsk asAsk(@Nullable Buffer body);
 
     /** Takes the response that another machine sends on this stream. */
-    abstract HandedOn.Sink sink(FrameStream stream);
+    abstract ProxiedRequest.Sink sink(FrameStream stream);
 }

@@ -41,8 +41,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.api.http.Access;
-import shoal.verticles.api.http.Visitors;
+import shoal.verticles.api.http.OriginPolicy;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -133,7 +133,7 @@ final class EntranceTest {
         var entrance =
                 new Entrance(peers, bus, profile, keys, new Entrance.Machine(book, InetAddress::getLoopbackAddress));
         vertx.deployVerticle(new MembershipVerticle(peers, bus, book)).await();
-        vertx.deployVerticle(_ -> entrance.start(_ -> {}, new Visitors(vertx, Visitors.PATIENCE), 8080))
+        vertx.deployVerticle(_ -> entrance.start(_ -> {}, new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE), 8080))
                 .await();
         return new Machine(book, peers, bus, keys);
     }
@@ -210,7 +210,7 @@ final class EntranceTest {
     void httpsTakesTheNextFreePortAndClosingEndsConnections() throws Exception {
         var asked = new CompletableFuture<HttpServerRequest>();
         var listeners = new Listeners(
-                new Visitors(vertx(), Visitors.PATIENCE),
+                new AnonymousConnectionLimiter(vertx(), AnonymousConnectionLimiter.PATIENCE),
                 asked::complete,
                 new ServerKeys(new ProfileReader().read().api()));
         try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -250,7 +250,7 @@ final class EntranceTest {
         assertThrows(MalformedException.class, () -> new PageCard("a; script-src *", 1, 1, 1, "", null));
 
         Vertx vertx = vertx();
-        var access = new Access(new ProfileReader().read().api(), known);
+        var access = new OriginPolicy(new ProfileReader().read().api(), known);
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin).handler(request -> request.end());
         HttpServer server = vertx.createHttpServer()

@@ -36,9 +36,9 @@ final class RequestBudgetTest {
         router.post().handler(BodyHandler.create(false));
         router.post().handler(budget::settle).handler(request -> {
             request.addEndHandler(_ -> ended.release());
-            Replies.pad(request);
+            JsonResponses.pad(request);
         });
-        router.route().failureHandler(new Failures(ErrorForm.OPENAI, new ApiMetrics()));
+        router.route().failureHandler(new FailureHandler(ErrorFormat.OPENAI, new ApiMetrics()));
         port = vertx.createHttpServer()
                 .requestHandler(router)
                 .listen(0, "127.0.0.1")

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.FieldTable;
-import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.FieldSupportTable;
+import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -26,12 +26,12 @@ final class ModelfileTest {
 
     private ModelPreset read(String json, ModelPreset from) {
         var body = (ObjectNode) JsonMapper.shared().readTree(json.replace('\'', '"'));
-        FieldTable.of("/api/create").apply(body); // It removes the fields that the table calls ignored.
+        FieldSupportTable.of("/api/create").apply(body); // It removes the fields that the table calls ignored.
         return Modelfile.read(body, notes::add).apply(from);
     }
 
     private String prompt(String template) {
-        ModelPreset preset = Modelfile.read(Replies.object().put("template", template), notes::add)
+        ModelPreset preset = Modelfile.read(JsonResponses.object().put("template", template), notes::add)
                 .apply(ModelPreset.NONE);
         return ChatTemplate.of(preset.chatTemplate()).render(CHAT, null, true, Map.of("bos_token", ""));
     }

@@ -23,7 +23,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Version;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
@@ -193,7 +193,7 @@ public final class CommandPeer implements AutoCloseable {
                     QuicEndpoint.PROTOCOL,
                     null,
                     environment.localSecret());
-            QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(vertx, identity.join(), said));
+            QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(vertx, identity.join(), said));
             return new CommandPeer(vertx, store, endpoint, bus, profile);
         } catch (RuntimeException failure) {
             vertx.close();
@@ -218,11 +218,11 @@ public final class CommandPeer implements AutoCloseable {
     @Override
     public void close() throws IOException {
         try {
-            Blocking.await(Future.join(
+            BlockingWait.await(Future.join(
                             vertx.deploymentIDs().stream().map(vertx::undeploy).toList())
                     .otherwiseEmpty());
-            Blocking.await(endpoint.close().otherwiseEmpty());
-            Blocking.await(vertx.close());
+            BlockingWait.await(endpoint.close().otherwiseEmpty());
+            BlockingWait.await(vertx.close());
         } finally {
             store.close();
         }

@@ -45,7 +45,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.TextFile;
@@ -278,9 +278,9 @@ public final class FetchCommand implements Callable<Integer> {
                     environment, PieceServerVerticle.class.getPackageName()); // Its list of files is not needed here.
             ConsoleLog.onlyWarnings(environment, TorrentVerticle.class.getPackageName());
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
-            var serving = new ArrayList<>(List.of(Blocking.await(
+            var serving = new ArrayList<>(List.of(BlockingWait.await(
                     peer.deploy(server)))); // The pieces that have arrived are served to other downloaders.
-            Blocking.await(peer.deploy(new PieceFetcherVerticle(
+            BlockingWait.await(peer.deploy(new PieceFetcherVerticle(
                     environment, peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
             if (lookIn.isEmpty()) { // Otherwise the fetcher may be busy verifying local data.
                 String idle = "No source has sent any data yet. Shoal tries for " + stallSeconds
@@ -295,7 +295,7 @@ public final class FetchCommand implements Callable<Integer> {
                     if (swarm.isPublic()) {
                         progress.remark(Links.WHAT_OTHERS_SEE);
                     }
-                    serving.addFirst(Blocking.await(
+                    serving.addFirst(BlockingWait.await(
                             peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile))));
                     for (Metainfo file : open(peer, link)) {
                         fetched.add(fetch(peer, file, part));
@@ -307,7 +307,7 @@ public final class FetchCommand implements Callable<Integer> {
             double seconds = progress.seconds();
             handOn(peer.vertx, server, seconds, progress);
             serving.forEach(
-                    id -> Blocking.await(peer.undeploy(id))); // Peers would ask for pieces of a file that has moved.
+                    id -> BlockingWait.await(peer.undeploy(id))); // Peers would ask for pieces of a file that has moved.
             for (Fetched each : fetched) {
                 StoredFile stored = peer.store.find(each.result.piecesRoot()).orElseThrow();
                 Path path = stored.isWhole() ? place(peer, stored, each.name) : each.result.path();
@@ -332,7 +332,7 @@ public final class FetchCommand implements Callable<Integer> {
         Local.FetchFile wish = target.name == null
                 ? Local.FetchFile.unnamed(target.hash, part, out)
                 : new Local.FetchFile(target.hash, target.name, List.of(), part, 0, out);
-        Local.FileFetched result = Blocking.await(peer.bus.ask(Addresses.FETCH, wish));
+        Local.FileFetched result = BlockingWait.await(peer.bus.ask(Addresses.FETCH, wish));
         String name = target.name != null
                 ? target.name
                 : peer.store
@@ -351,7 +351,7 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     private List<Metainfo> open(CommandPeer peer, TorrentLink link) {
-        List<Metainfo> files = Blocking.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link, out)));
+        List<Metainfo> files = BlockingWait.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link, out)));
         if (layers != null && (files.size() > 1 || files.getFirst().isProvisional())) {
             throw new MalformedException("--layers needs one file with a v2 tree, and " + link
                     + (files.size() > 1 ? " has " + files.size() + " files" : " has only SHA-1 hashes")
@@ -511,7 +511,7 @@ public final class FetchCommand implements Callable<Integer> {
                 UNNOTICED_MILLIS,
                 _ -> progress.remark("All of it is here. Others still fetch from here; this ends in "
                         + mostMillis / 1000 + " s at the latest."));
-        Blocking.await(alone);
+        BlockingWait.await(alone);
         vertx.cancelTimer(telling);
     }
 
@@ -554,7 +554,7 @@ public final class FetchCommand implements Callable<Integer> {
         var refusals = new ArrayList<String>();
         for (Endpoint origin : origins) {
             try {
-                Frame answer = Blocking.await(peer.endpoint
+                Frame answer = BlockingWait.await(peer.endpoint
                         .connect(origin)
                         .compose(connection -> connection.ask(StreamKind.PIECES, new Frame.ListFiles(), TIMEOUT)));
                 if (answer instanceof Frame.FileList(List<Frame.FileEntry> files)) {

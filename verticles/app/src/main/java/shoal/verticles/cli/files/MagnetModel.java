@@ -26,7 +26,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.Variable;
@@ -149,11 +149,11 @@ final class MagnetModel {
                 FetchCommand.QUIET_MILLIS,
                 _ -> progress.tellIfIdle("The model's header has not arrived yet. Ctrl-C ends the wait."));
         var web = new WebClient(environment.variables(), new HubToken(environment.variables()));
-        Blocking.await(peer.deploy(new PieceFetcherVerticle(
+        BlockingWait.await(peer.deploy(new PieceFetcherVerticle(
                         peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
                 .alsoFrom(List.of(link))));
-        Blocking.await(peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile)));
-        List<Metainfo> files = Blocking.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
+        BlockingWait.await(peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile)));
+        List<Metainfo> files = BlockingWait.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
         Metainfo first = files.getFirst();
         if (early && !first.isProvisional()) {
             Gguf header = header(peer, first);
@@ -201,7 +201,7 @@ final class MagnetModel {
     }
 
     private static Local.FileFetched ask(CommandPeer peer, Metainfo file, Local.Part part) {
-        return Blocking.await(
+        return BlockingWait.await(
                 peer.bus.ask(Addresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
     }
 }

@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.cli.common.ProgressDisplay;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Home;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
@@ -84,7 +84,7 @@ public final class PushCommand implements Callable<Integer> {
         Path scratch = CommandPeer.passingDirectory(environment, "shoal-push-");
         var progress = new ProgressDisplay(environment, json);
         try (CommandPeer peer = CommandPeer.open(environment, scratch, secretFile, key)) {
-            PushSender sender = Blocking.await(
+            PushSender sender = BlockingWait.await(
                     peer.endpoint.connect(target).compose(connection -> PushSender.open(peer.vertx, connection)));
             for (Path file : files) {
                 Metainfo metainfo = TorrentCommand.hash(environment, file);
@@ -98,7 +98,7 @@ public final class PushCommand implements Callable<Integer> {
         var fileProgress = new ProgressDisplay(environment, json);
         PushSender.Pushed pushed;
         try {
-            pushed = Blocking.await(sender.push(
+            pushed = BlockingWait.await(sender.push(
                     file,
                     metainfo,
                     there -> fileProgress.tell(new Progress(metainfo.name(), there, metainfo.length()))));

@@ -10,7 +10,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.CommandFactory;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.store.StoredFile;
@@ -42,7 +42,7 @@ public final class RehearseCommand implements Callable<Integer> {
             try (CommandPeer peer = CommandPeer.open(
                     environment, directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
                 StoredFile seeded = peer.store.adopt(file);
-                Blocking.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile)));
+                BlockingWait.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile)));
                 return new CommandLine(FetchCommand.class, new CommandFactory(environment))
                         .execute(
                                 seeded.metainfo().infoHash().toHex(),

@@ -23,7 +23,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ProgressDisplay;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -112,13 +112,13 @@ public final class SeedCommand implements Callable<Integer> {
         swarm.applyTo(settings);
         version.isV2();
         CommandPeer peer = CommandPeer.open(environment, store, bind, secretFile, settings);
-        environment.lifetime().atExit("goodbye", () -> Blocking.await(peer.endpoint.close()));
+        environment.lifetime().atExit("goodbye", () -> BlockingWait.await(peer.endpoint.close()));
         List<StoredFile> seeded = adopt(environment, peer, files);
         ConsoleLog.onlyWarnings(
                 environment, PieceServerVerticle.class.getPackageName()); // This command prints their events itself.
         ConsoleLog.onlyWarnings(environment, FileServerVerticle.class.getPackageName());
         var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files);
-        Blocking.await(peer.deploy(server));
+        BlockingWait.await(peer.deploy(server));
         TorrentVerticle torrents = peer.profile.torrent().isPublic()
                 ? new TorrentVerticle(environment, peer.store, peer.bus, peer.profile, List.of())
                 : null;
@@ -127,11 +127,11 @@ public final class SeedCommand implements Callable<Integer> {
             links.hash(file); // The verticle finds the hashes ready, and does not read the file once more.
         }
         if (torrents != null) {
-            String deployed = Blocking.await(peer.deploy(torrents));
+            String deployed = BlockingWait.await(peer.deploy(torrents));
             // It sends the trackers its stopped event.
-            environment.lifetime().atExit("trackers", () -> Blocking.await(peer.undeploy(deployed)));
+            environment.lifetime().atExit("trackers", () -> BlockingWait.await(peer.undeploy(deployed)));
             for (StoredFile file : seeded) {
-                Blocking.await(peer.bus.ask(
+                BlockingWait.await(peer.bus.ask(
                         Addresses.LINK_OF, file.metainfo().infoHash().hash()));
             }
             links.alsoAt(torrents.port());
@@ -140,7 +140,7 @@ public final class SeedCommand implements Callable<Integer> {
         Integer web = null;
         if (httpPort != null) {
             var webServer = new FileServerVerticle(peer.store, peer.bus, peer.profile.upload(), host, httpPort);
-            Blocking.await(peer.vertx.deployVerticle(webServer));
+            BlockingWait.await(peer.vertx.deployVerticle(webServer));
             web = webServer.port();
         }
         if (json) {

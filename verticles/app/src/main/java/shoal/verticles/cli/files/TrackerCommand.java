@@ -13,7 +13,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.ConsoleLog;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -100,10 +100,10 @@ public final class TrackerCommand implements Callable<Integer> {
         environment.println(tracker.describe());
         SeedCommand.adopt(environment, peer, files);
         ConsoleLog.onlyWarnings(environment, PieceServerVerticle.class.getPackageName());
-        Blocking.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files)));
-        String torrents = Blocking.await(
+        BlockingWait.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files)));
+        String torrents = BlockingWait.await(
                 peer.deploy(new TorrentVerticle(environment, peer.store, peer.bus, peer.profile, tracker.forSeeder())));
-        environment.lifetime().atExit("trackers", () -> Blocking.await(peer.undeploy(torrents)));
+        environment.lifetime().atExit("trackers", () -> BlockingWait.await(peer.undeploy(torrents)));
         tracker.tellLinks(
                 peer.vertx,
                 peer.bus,

@@ -11,8 +11,8 @@ import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.Capacity;
-import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.MachineCapacity;
+import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.inferencestage.SpeedProbe;
 import shoal.verticles.inferencestage.StageHost;
@@ -25,13 +25,13 @@ public final class Capacities {
     private Capacities() {}
 
     /** Has each machine measure its speed for these models. Absent members are named on standard error. */
-    public static SwarmCapacity survey(Environment environment, SwarmStoreOption store, List<ModelNeeds> models)
+    public static SwarmCapacity survey(Environment environment, SwarmStoreOption store, List<ModelRequirements> models)
             throws IOException {
         MachineStore machine = store.findIfAny().orElse(null);
         if (machine == null || !machine.isRunning()) {
             var keys = environment.profileReader();
             SavedSettings.read(machine == null ? store.root() : machine.path()).applyTo(keys);
-            return alone(environment, keys.read().compute(), ModelNeeds.types(models));
+            return alone(environment, keys.read().compute(), ModelRequirements.types(models));
         }
         SwarmCapacity swarm = SwarmCapacity.of(machine.give(SwarmCapacity.order(models)));
         if (!swarm.absent().isEmpty()) {
@@ -49,7 +49,7 @@ public final class Capacities {
                     types.stream().collect(Collectors.toMap(type -> type, new SpeedProbe(host)::bytesPerSecond));
             int cores = Cores.count();
             return new SwarmCapacity(
-                    List.of(new Capacity(
+                    List.of(new MachineCapacity(
                             LONE, "", host.memoryBytes(), cores, compute.threadCount(), speeds, 0, host.offloading())),
                     List.of());
         }

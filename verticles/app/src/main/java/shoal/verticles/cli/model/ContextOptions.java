@@ -12,7 +12,7 @@ import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.gguf.Gguf;
-import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.ModelRequirements;
 import tools.jackson.databind.JsonNode;
 
 /** The context for which {@code plan} and {@code inspect} tell the memory, and the table in which they do. */
@@ -42,9 +42,9 @@ public final class ContextOptions {
         return ContextMemory.of(layout, setting.format(layout, Architectures.prefersInt8(header)));
     }
 
-    public ModelNeeds needs(Gguf header) {
+    public ModelRequirements needs(Gguf header) {
         ContextMemory memory = memory(header);
-        return ModelNeeds.of(header, memory, length(memory.config()));
+        return ModelRequirements.of(header, memory, length(memory.config()));
     }
 
     /** 0 if none is given. @throws IllegalArgumentException if the model has no such context */

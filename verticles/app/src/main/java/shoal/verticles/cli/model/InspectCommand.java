@@ -46,8 +46,8 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.Forecast;
-import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.PlacementForecast;
+import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.hub.ModelPreview;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -108,9 +108,9 @@ public final class InspectCommand implements Callable<Integer> {
     }
 
     private Object forecast(Gguf header) {
-        ModelNeeds needs = context.needs(header);
+        ModelRequirements needs = context.needs(header);
         try {
-            Forecast forecast =
+            PlacementForecast forecast =
                     Capacities.survey(environment, store, List.of(needs)).forecast(needs);
             return json
                     ? forecast.toJson()

@@ -12,7 +12,7 @@ import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Version;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -43,7 +43,7 @@ final class PeerAsker implements AutoCloseable {
                 () -> {
                     Vertx vertx = LibraryLoading.toItsEnd(() -> Vertx.vertx(
                             new VertxOptions().setEventLoopPoolSize(1).setPreferNativeTransport(true)));
-                    return Blocking.await(QuicEndpoint.open(vertx, Identity.create(), settings)
+                    return BlockingWait.await(QuicEndpoint.open(vertx, Identity.create(), settings)
                             .onFailure(_ -> vertx.close()));
                 },
                 task -> Thread.ofPlatform().daemon().name("connect").start(task));
@@ -55,7 +55,7 @@ final class PeerAsker implements AutoCloseable {
 
     @Override
     public void close() {
-        endpoint.thenAccept(open -> Blocking.close(open, open.vertx()))
+        endpoint.thenAccept(open -> BlockingWait.close(open, open.vertx()))
                 .exceptionally(_ -> null)
                 .join();
     }

@@ -34,7 +34,7 @@ import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Links;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.prefix.PrefixStore;
@@ -125,7 +125,7 @@ final class PrefixAddCommand implements Callable<Integer> {
 
     private String linkAt(Endpoint peer) throws IOException {
         try (var asker = new PeerAsker(environment, null)) {
-            Frame answer = Blocking.await(asker.connect(peer)
+            Frame answer = BlockingWait.await(asker.connect(peer)
                     .compose(seeder -> seeder.ask(StreamKind.PIECES, new Frame.ListFiles(), TIMEOUT)));
             return (answer instanceof Frame.FileList list ? list.files() : List.<Frame.FileEntry>of())
                     .stream()

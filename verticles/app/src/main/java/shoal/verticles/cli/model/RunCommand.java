@@ -26,7 +26,7 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.Pick;
+import shoal.verticles.forecast.ModelRecommendation;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -135,12 +135,12 @@ public final class RunCommand implements Callable<Integer> {
                     TerminalSize.now(environment).wrap("You have: ", ErrorLine.printable(SwarmModels.some(own)))
                             + "\n");
         }
-        List<Pick> picks = Pick.of(Capacities.survey(environment, store, Pick.needs()));
+        List<ModelRecommendation> picks = ModelRecommendation.of(Capacities.survey(environment, store, ModelRecommendation.needs()));
         picks.forEach(pick -> environment.println(pick.text() + "\n"));
         environment.note("Name a model: shoal run "
                 + Stream.concat(
                                 own.stream().map(ErrorLine::printable),
-                                picks.stream().map(Pick::name))
+                                picks.stream().map(ModelRecommendation::name))
                         .findFirst()
                         .orElse("MODEL")
                 + "\nOne that you lack is downloaded first. shoal search finds more.");

@@ -50,9 +50,9 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.Capacity;
-import shoal.verticles.forecast.ModelNeeds;
-import shoal.verticles.forecast.Pick;
+import shoal.verticles.forecast.MachineCapacity;
+import shoal.verticles.forecast.ModelRequirements;
+import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.lan.LocalNetworkPermission;
@@ -390,19 +390,19 @@ public final class DoctorCommand implements Callable<Integer> {
         String remedy = "'shoal search' shows what each model needs.";
         try {
             SwarmCapacity swarm = compute.memoryBytes() > 0
-                    ? Capacities.alone(environment, compute, ModelNeeds.types(Pick.needs()))
-                    : Capacities.survey(environment, store, Pick.needs());
+                    ? Capacities.alone(environment, compute, ModelRequirements.types(ModelRecommendation.needs()))
+                    : Capacities.survey(environment, store, ModelRecommendation.needs());
             String room = ByteSize.text(swarm.machines().stream()
-                            .mapToLong(Capacity::memoryBytes)
+                            .mapToLong(MachineCapacity::memoryBytes)
                             .sum()) + " of memory for models";
-            Pick.of(swarm).stream()
+            ModelRecommendation.of(swarm).stream()
                     .map(pick -> pick.model().entry())
                     .findFirst()
                     .ifPresentOrElse(
                             entry -> ok(
                                     MODELS,
                                     entry.name() + " (" + ByteSize.text(entry.size()) + ") "
-                                            + swarm.forecast(ModelNeeds.of(entry))
+                                            + swarm.forecast(ModelRequirements.of(entry))
                                                     .where() + ". There are " + room + "; " + remedy),
                             () -> not(Verdict.NOTE, MODELS, "Only the smallest models fit into " + room, remedy));
         } catch (IOException | RuntimeException | LinkageError failure) {

@@ -47,8 +47,8 @@ import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
-import shoal.verticles.forecast.Capacity;
-import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.MachineCapacity;
+import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.ModelPreview;
 import tools.jackson.core.JacksonException;
@@ -80,20 +80,20 @@ final class ImaginedSwarm {
     private final Map<Set<NodeId>, Long> ways = new HashMap<>();
     private final Map<NodeId, Result.Paging> paging = new HashMap<>();
     private final Map<Set<NodeId>, Double> bandwidths = new HashMap<>();
-    private final Map<NodeId, Capacity> members = new HashMap<>();
+    private final Map<NodeId, MachineCapacity> members = new HashMap<>();
     private long usualWay;
     private double usualBandwidth;
 
     private ImaginedSwarm() {}
 
     /** Only the ways from this machine are measured, so two others count as far apart as the farther one is from here. */
-    static ImaginedSwarm of(SwarmCapacity swarm, Gguf header, ModelNeeds needs) {
+    static ImaginedSwarm of(SwarmCapacity swarm, Gguf header, ModelRequirements needs) {
         var imagined = new ImaginedSwarm();
         imagined.usualBandwidth = GroupQuestion.Network.USUAL_BITS_PER_SECOND;
         // The planner's speeds count all experts, also those that a token leaves out.
         double scale = (double) LayerWeights.tokenBytes(header, TensorPlaces.layersIn(header))
                 / Math.max(1, needs.tokenBytes());
-        for (Capacity machine : swarm.machines()) {
+        for (MachineCapacity machine : swarm.machines()) {
             NodeId id = id("member " + machine.name());
             imagined.names.put(id, machine.name());
             imagined.memory.put(id, machine.memoryBytes());
@@ -337,7 +337,7 @@ final class ImaginedSwarm {
                     .sum();
             Result.Paging experts = Objects.requireNonNull(paging.get(node.id()));
             String busy = experts.isHolder() || experts.limitBytes() > 0 ? "it pages or holds experts" : "";
-            Capacity member = members.get(node.id());
+            MachineCapacity member = members.get(node.id());
             nodes.put(
                     node.id(),
                     new GroupQuestion.Node(

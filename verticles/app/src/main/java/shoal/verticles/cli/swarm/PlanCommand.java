@@ -30,7 +30,7 @@ import shoal.verticles.cli.model.ContextOptions;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.ModelNeeds;
+import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.identity.ClusterSecret;
@@ -145,7 +145,7 @@ public final class PlanCommand implements Callable<Integer> {
 
     private Map<String, Object> predict(String name, int wish) throws IOException {
         ModelPreview preview = preview(name);
-        ModelNeeds needs = context.needs(preview.header());
+        ModelRequirements needs = context.needs(preview.header());
         SwarmCapacity swarm = Capacities.survey(environment, door.store(), List.of(needs));
         try {
             return ImaginedSwarm.of(swarm, preview.header(), needs).plan(preview, wish, context);

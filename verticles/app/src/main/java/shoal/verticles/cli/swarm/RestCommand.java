@@ -19,7 +19,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmPage;
-import shoal.verticles.client.OwnerClient;
+import shoal.verticles.client.NodeAdminClient;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -84,7 +84,7 @@ public abstract class RestCommand implements Callable<Integer> {
         }
         Path key = directory.resolve("identity.pem");
         Identity identity = Files.isReadable(key) ? Identity.loadOrCreate(key) : Identity.create();
-        Frame.Rested answer = OwnerClient.rest(
+        Frame.Rested answer = NodeAdminClient.rest(
                 environment,
                 target,
                 rest,

@@ -16,9 +16,9 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.Forecast;
-import shoal.verticles.forecast.ModelNeeds;
-import shoal.verticles.forecast.Pick;
+import shoal.verticles.forecast.PlacementForecast;
+import shoal.verticles.forecast.ModelRequirements;
+import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 import tools.jackson.databind.json.JsonMapper;
@@ -61,12 +61,12 @@ public final class SearchCommand implements Callable<Integer> {
                     + " 'shoal search --all' lists all, and 'shoal plan hf.co/OWNER/REPO' tells of any other model.");
         }
         SwarmCapacity swarm = Capacities.survey(
-                environment, store, found.stream().map(ModelNeeds::of).toList());
+                environment, store, found.stream().map(ModelRequirements::of).toList());
         ObjectNode report = JsonMapper.shared().createObjectNode();
         ArrayNode models = report.putArray("models");
         var rows = new ArrayList<List<String>>();
         for (Catalogue.Entry entry : found) {
-            Forecast forecast = swarm.forecast(ModelNeeds.of(entry));
+            PlacementForecast forecast = swarm.forecast(ModelRequirements.of(entry));
             int context = forecast.fits() ? swarm.longestContext(entry) : 0;
             models.addObject()
                     .put("name", entry.name())
@@ -86,9 +86,9 @@ public final class SearchCommand implements Callable<Integer> {
                 rows.add(List.of("", "", String.join(", ", entry.capabilities()), ""));
             }
         }
-        List<Pick> picks = words.isEmpty() ? Pick.of(swarm) : List.of();
+        List<ModelRecommendation> picks = words.isEmpty() ? ModelRecommendation.of(swarm) : List.of();
         if (json) {
-            picks.stream().map(Pick::toJson).forEach(report.putArray("picks")::add);
+            picks.stream().map(ModelRecommendation::toJson).forEach(report.putArray("picks")::add);
             environment.println(report.putPOJO("absent", swarm.absent()));
         } else {
             // The whole list would push the picks off the screen. Scripts read it, and get nothing else.

@@ -52,7 +52,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
@@ -115,7 +115,7 @@ final class ModelArrivalTest {
                                 .slice());
             }
             server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of());
-            Blocking.await(peer.deploy(server));
+            BlockingWait.await(peer.deploy(server));
         }
 
         String link() {
@@ -278,7 +278,7 @@ final class ModelArrivalTest {
         try (var seeder = new Seeder(unusedRows(List.of()));
                 CommandPeer node =
                         CommandPeer.open(Environment.ofProcess(), home.resolve("node"), null, secret, List.of())) {
-            Blocking.await(node.deploy(new PieceFetcherVerticle(
+            BlockingWait.await(node.deploy(new PieceFetcherVerticle(
                             Environment.ofProcess(), node.endpoint, node.store, node.bus, node.profile, List.of())
                     .alsoFrom(List.of(Links.read(seeder.link(), Path::of)))));
             Function<Local.Part, io.vertx.core.Future<Local.FileFetched>> fetch = part -> node.bus.ask(
@@ -294,7 +294,7 @@ final class ModelArrivalTest {
             begun.acquire();
             node.bus.tell(Addresses.FETCH_WITHDRAWN, first);
             begun.acquire(); // The rest has begun again.
-            Blocking.await(fetch.apply(new Local.Part.Layers(new LayerRange(1, 1))));
+            BlockingWait.await(fetch.apply(new Local.Part.Layers(new LayerRange(1, 1))));
             assertFalse(rest.isComplete());
         }
     }

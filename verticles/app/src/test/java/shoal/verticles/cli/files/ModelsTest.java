@@ -27,7 +27,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.Checkout;
 import shoal.verticles.cli.OllamaFolder;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.hub.LibraryModel;
@@ -198,9 +198,9 @@ final class ModelsTest {
                 Environment.ofProcess(), home.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             link = new MagnetLink(seeder.store.adopt(Checkout.MODEL).metainfo().infoHash(), null, List.of()).toString();
             var web = new FileServerVerticle(seeder.store, seeder.bus, seeder.profile.upload(), "127.0.0.1", 0);
-            Blocking.await(
+            BlockingWait.await(
                     seeder.deploy(new PieceServerVerticle(seeder.endpoint, seeder.store, seeder.bus, seeder.profile)));
-            Blocking.await(seeder.deploy(web));
+            BlockingWait.await(seeder.deploy(web));
             link += fromPeer ? "&x.pe=" + seeder.endpoint.bound() : "&ws=http://127.0.0.1:" + web.port() + "/files/";
             fetched = Models.resolve(link, environment());
         }

@@ -44,7 +44,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.Main;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.disk.WrittenFiles;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
@@ -92,7 +92,7 @@ class SwarmCommandsTest {
                 null,
                 List.of(settings));
         peer.store.adopt(file);
-        Blocking.await(
+        BlockingWait.await(
                 peer.vertx.deployVerticle(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile)));
         return peer;
     }
@@ -135,7 +135,7 @@ class SwarmCommandsTest {
     void aNodesHttpServerIsASourceByItself() throws Exception {
         try (CommandPeer seeder = seeder()) {
             var server = httpServer(seeder);
-            Blocking.await(seeder.vertx.deployVerticle(server));
+            BlockingWait.await(seeder.vertx.deployVerticle(server));
             String folder = "http://127.0.0.1:" + server.port() + "/files/";
             String hash = metainfo.infoHash().toHex();
             JsonNode fetched = fetch("a", hash, "--web-seed", folder + "model.gguf");
@@ -185,10 +185,10 @@ class SwarmCommandsTest {
         Path link = Files.createSymbolicLink(directory.resolve("link.gguf"), file);
         try (CommandPeer peer = CommandPeer.open(
                 Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
-            Blocking.await(peer.vertx.deployVerticle(
+            BlockingWait.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(file, link))));
             FileServerVerticle web = httpServer(peer);
-            Blocking.await(peer.vertx.deployVerticle(web));
+            BlockingWait.await(peer.vertx.deployVerticle(web));
             String address = peer.endpoint.bound().toString();
             for (Path one : List.of(file, link)) {
                 String name = one.getFileName().toString();
@@ -210,7 +210,7 @@ class SwarmCommandsTest {
         Path copy = Files.copy(file, directory.resolve("copy.gguf"));
         try (CommandPeer peer = CommandPeer.open(
                 Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
-            Blocking.await(peer.vertx.deployVerticle(
+            BlockingWait.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(copy))));
             var told = new LinkedBlockingQueue<Local.FileStored>();
             peer.bus.listen(Addresses.FILE_SEEDED, told::add);
@@ -227,7 +227,7 @@ class SwarmCommandsTest {
         try (CommandPeer seeder = seeder("upload.bytesPerSecond=" + rate);
                 HttpClient client = HttpClient.newHttpClient()) {
             FileServerVerticle server = httpServer(seeder);
-            Blocking.await(seeder.vertx.deployVerticle(server));
+            BlockingWait.await(seeder.vertx.deployVerticle(server));
             URI address = URI.create("http://127.0.0.1:" + server.port() + "/files/model.gguf");
             HttpRequest whole = HttpRequest.newBuilder(address).build();
             HttpRequest part = HttpRequest.newBuilder(address)
@@ -283,7 +283,7 @@ class SwarmCommandsTest {
             var told = new LinkedBlockingQueue<Object>();
             peer.bus.listen(Addresses.FILE_SEEDED, told::add);
             peer.bus.listen(Addresses.WITHDRAW, told::add);
-            Blocking.await(peer.vertx.deployVerticle(
+            BlockingWait.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(file))));
             String address = peer.endpoint.bound().toString();
             byte[] other = Arrays.copyOf(bytes, 300_000);
@@ -541,9 +541,9 @@ class SwarmCommandsTest {
         Path hidden = Files.copy(file, directory.resolve(".hidden.gguf"));
         try (CommandPeer rendezvous =
                 CommandPeer.open(Environment.ofProcess(), directory.resolve("rendezvous"), here, null, settings)) {
-            Blocking.await(rendezvous.vertx.deployVerticle(new PieceServerVerticle(
+            BlockingWait.await(rendezvous.vertx.deployVerticle(new PieceServerVerticle(
                     rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
-            Blocking.await(rendezvous.vertx.deployVerticle(
+            BlockingWait.await(rendezvous.vertx.deployVerticle(
                     new PushVerticle(rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
             rendezvous.store.begin(metainfo); // an earlier push, of model.gguf, has left a piece
             rendezvous.store.write(metainfo.piecesRoot(), 2, java.nio.ByteBuffer.wrap(bytes, 2 * 65_536, 65_536));
@@ -587,9 +587,9 @@ class SwarmCommandsTest {
                 new Endpoint("127.0.0.1", 0),
                 null,
                 List.of("store.seedDirectory=" + seeds, "push.allow=" + id))) {
-            Blocking.await(rendezvous.vertx.deployVerticle(new PieceServerVerticle(
+            BlockingWait.await(rendezvous.vertx.deployVerticle(new PieceServerVerticle(
                     rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
-            Blocking.await(rendezvous.vertx.deployVerticle(
+            BlockingWait.await(rendezvous.vertx.deployVerticle(
                     new PushVerticle(rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
             rendezvous.store.begin(TorrentCommand.hash(
                     Environment.ofProcess(),

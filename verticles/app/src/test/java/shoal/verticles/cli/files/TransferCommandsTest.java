@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.cli.Main;
-import shoal.verticles.client.Blocking;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 
@@ -118,7 +118,7 @@ class TransferCommandsTest {
         try (CommandPeer seeder = CommandPeer.open(
                 Environment.ofProcess(), directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             Metainfo metainfo = seeder.store.adopt(file).metainfo();
-            Blocking.await(seeder.vertx.deployVerticle(
+            BlockingWait.await(seeder.vertx.deployVerticle(
                     new PieceServerVerticle(seeder.endpoint, seeder.store, seeder.bus, seeder.profile)));
             String address = seeder.endpoint.bound().toString();
             String magnet = metainfo.magnetLink() + "&x.pe=" + address;

@@ -24,10 +24,10 @@ import shoal.verticles.agents.CodingAgent;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.Capacity;
-import shoal.verticles.forecast.Forecast;
-import shoal.verticles.forecast.ModelNeeds;
-import shoal.verticles.forecast.Pick;
+import shoal.verticles.forecast.MachineCapacity;
+import shoal.verticles.forecast.PlacementForecast;
+import shoal.verticles.forecast.ModelRequirements;
+import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.Catalogue;
 
@@ -35,9 +35,9 @@ class ForecastTest {
     private static final long GB = 1_000_000_000;
     private static final SwarmCapacity SWARM = new SwarmCapacity(
             List.of(
-                    new Capacity("laptop", "a", 12 * GB, 4, 4, Map.of(GgmlType.Q4_K, 10 * GB), 0, Offloading.NONE),
-                    new Capacity("desk", "b", 8 * GB, 4, 4, Map.of(GgmlType.Q4_K, 40 * GB), 0, Offloading.NONE),
-                    new Capacity("older", "c", 4 * GB, 4, 4, Map.of(), 200_000_000, Offloading.NONE)),
+                    new MachineCapacity("laptop", "a", 12 * GB, 4, 4, Map.of(GgmlType.Q4_K, 10 * GB), 0, Offloading.NONE),
+                    new MachineCapacity("desk", "b", 8 * GB, 4, 4, Map.of(GgmlType.Q4_K, 40 * GB), 0, Offloading.NONE),
+                    new MachineCapacity("older", "c", 4 * GB, 4, 4, Map.of(), 200_000_000, Offloading.NONE)),
             List.of());
 
     @ParameterizedTest
@@ -50,17 +50,17 @@ class ForecastTest {
         "25, 25, needs 1.0 GB more memory, 0"
     })
     void theFastestMachinesFillFirst(long memory, long read, String where, double speed) {
-        Forecast forecast = SWARM.forecast(needs(memory, 0, read));
+        PlacementForecast forecast = SWARM.forecast(needs(memory, 0, read));
         assertEquals(where, forecast.where());
         assertEquals(1 / (1 / speed + SwarmCapacity.TOKEN_SECONDS), forecast.tokensPerSecond(), 1e-4);
     }
 
     /** Layers of a gigabyte each. */
-    private static ModelNeeds needs(long gigabytes, long positionBytes, long readGigabytes) {
+    private static ModelRequirements needs(long gigabytes, long positionBytes, long readGigabytes) {
         List<LayerRange> layers = IntStream.range(0, (int) gigabytes)
                 .mapToObj(layer -> new LayerRange(layer, layer))
                 .toList();
-        return new ModelNeeds(
+        return new ModelRequirements(
                 layers.stream()
                         .map(layer -> new LayerWeights.Part(layer, GB, GB))
                         .toList(),
@@ -80,7 +80,7 @@ class ForecastTest {
 
     @Test
     void layersAreNotCutToFillTheMachines() {
-        Forecast forecast = SWARM.forecast(needs(23, 1, 23));
+        PlacementForecast forecast = SWARM.forecast(needs(23, 1, 23));
         assertFalse(
                 forecast.fits(), "23 GB seem to fit 24, but no machine has room for a context beside its last layer");
         assertEquals("needs 1.0 GB more memory", forecast.where());
@@ -95,12 +95,12 @@ class ForecastTest {
     void theAblestModelThatFitsAndIsQuickEnoughIsPicked(long memory, long speed, String chat, String code) {
         Map<GgmlType, Long> speeds =
                 Stream.of(GgmlType.values()).collect(Collectors.toMap(type -> type, _ -> speed * GB));
-        var pc = new Capacity("pc", "a", memory * GB, 4, 4, speeds, 0, Offloading.NONE);
+        var pc = new MachineCapacity("pc", "a", memory * GB, 4, 4, speeds, 0, Offloading.NONE);
         assertEquals(
                 List.of(chat, code),
-                Pick.of(new SwarmCapacity(List.of(pc), List.of())).stream()
+                ModelRecommendation.of(new SwarmCapacity(List.of(pc), List.of())).stream()
                         .limit(2)
-                        .map(Pick::name)
+                        .map(ModelRecommendation::name)
                         .toList());
     }
 
@@ -109,9 +109,9 @@ class ForecastTest {
     void aSlowSwarmIsAlsoToldOfABetterModel(long speed, String expected) {
         Map<GgmlType, Long> speeds =
                 Stream.of(GgmlType.values()).collect(Collectors.toMap(type -> type, _ -> speed * GB));
-        var pc = new Capacity("pc", "a", 100 * GB, 4, 4, speeds, 0, Offloading.NONE);
+        var pc = new MachineCapacity("pc", "a", 100 * GB, 4, 4, speeds, 0, Offloading.NONE);
         String text =
-                Pick.of(new SwarmCapacity(List.of(pc), List.of())).getFirst().text();
+                ModelRecommendation.of(new SwarmCapacity(List.of(pc), List.of())).getFirst().text();
         assertEquals(expected, text.replaceAll("(?s).*(Slower).*|.*", "$1"), text);
     }
 
@@ -119,8 +119,8 @@ class ForecastTest {
     void everyAgentTakesThePickForCode() {
         var picked = new HashSet<String>();
         for (long memory = GB; memory < 40 * GB; memory += memory / 10) {
-            var pc = new Capacity("pc", "a", memory, 4, 4, Map.of(), 0, Offloading.NONE);
-            Pick.of(new SwarmCapacity(List.of(pc), List.of())).stream()
+            var pc = new MachineCapacity("pc", "a", memory, 4, 4, Map.of(), 0, Offloading.NONE);
+            ModelRecommendation.of(new SwarmCapacity(List.of(pc), List.of())).stream()
                     .filter(pick -> pick.purpose().equals("To code"))
                     .forEach(pick -> {
                         picked.add(pick.name());
@@ -134,9 +134,9 @@ class ForecastTest {
 
     @Test
     void aSizeAlonePromisesNoShortContext() {
-        Capacity desk = SWARM.machines().get(1);
-        Forecast forecast = new SwarmCapacity(List.of(desk), List.of())
-                .forecast(ModelNeeds.estimate(7_500_000_000L, GB, GgmlType.Q4_K));
+        MachineCapacity desk = SWARM.machines().get(1);
+        PlacementForecast forecast = new SwarmCapacity(List.of(desk), List.of())
+                .forecast(ModelRequirements.estimate(7_500_000_000L, GB, GgmlType.Q4_K));
         assertFalse(forecast.fits());
         assertEquals("may fit, with a short context", forecast.where());
     }
@@ -155,8 +155,8 @@ class ForecastTest {
 
     @Test
     void whatDoesNotFitAGpuTakesTheCpusTime() {
-        var pc = new Capacity("pc", "a", 32 * GB, 4, 4, Map.of(GgmlType.Q4_K, 400 * GB), 0, new Offloading(8 * GB, 10));
-        Forecast forecast = new SwarmCapacity(List.of(pc), List.of()).forecast(needs(20, 0, 20));
+        var pc = new MachineCapacity("pc", "a", 32 * GB, 4, 4, Map.of(GgmlType.Q4_K, 400 * GB), 0, new Offloading(8 * GB, 10));
+        PlacementForecast forecast = new SwarmCapacity(List.of(pc), List.of()).forecast(needs(20, 0, 20));
         assertEquals(1 / (8.0 / 400 + 12.0 / 40 + SwarmCapacity.TOKEN_SECONDS), forecast.tokensPerSecond(), 1e-6);
     }
 }

@@ -31,10 +31,10 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.client.OwnerClient;
+import shoal.verticles.client.NodeAdminClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.guard.GuardVerticle;
+import shoal.verticles.guard.HeartbeatVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.UdpPath;
@@ -218,15 +218,15 @@ final class HeartbeatsTest {
             Identity identity = Identity.create();
             QuicEndpoint open = endpoint(vertx, identity, Role.NODE, outside.getHostAddress());
             await(vertx.deployVerticle(
-                    new GuardVerticle(open, CommandBus.install(vertx), new ProfileReader().read(), Role.NODE)));
+                    new HeartbeatVerticle(open, CommandBus.install(vertx), new ProfileReader().read(), Role.NODE)));
             PeerRefusedException refused = assertThrows(
                     PeerRefusedException.class,
-                    () -> OwnerClient.rest(
+                    () -> NodeAdminClient.rest(
                             Environment.ofProcess(), open.bound(), true, Identity.create(), null, "test"));
             assertEquals(ErrorCode.NOT_ALLOWED, refused.code());
             assertEquals(
                     new Frame.Rested(Availability.RESTING, true),
-                    OwnerClient.rest(Environment.ofProcess(), open.bound(), true, identity, null, "test"));
+                    NodeAdminClient.rest(Environment.ofProcess(), open.bound(), true, identity, null, "test"));
         } finally {
             await(vertx.close());
         }
@@ -237,7 +237,7 @@ final class HeartbeatsTest {
         for (String setting : settings) {
             reader.set(setting);
         }
-        await(nodeVertx.deployVerticle(new GuardVerticle(node, nodeBus, reader.read(), Role.NODE)));
+        await(nodeVertx.deployVerticle(new HeartbeatVerticle(node, nodeBus, reader.read(), Role.NODE)));
     }
 
     private Future<Boolean> leave() {
@@ -245,7 +245,7 @@ final class HeartbeatsTest {
     }
 
     private static Frame.Rested rest(Endpoint node, boolean rest) {
-        return OwnerClient.rest(Environment.ofProcess(), node, rest, Identity.create(), null, "test");
+        return NodeAdminClient.rest(Environment.ofProcess(), node, rest, Identity.create(), null, "test");
     }
 
     /** Watches the node closely. */

@@ -3,7 +3,7 @@ package shoal.verticles.torrent.announce;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static shoal.verticles.client.Blocking.await;
+import static shoal.verticles.client.BlockingWait.await;
 import static shoal.verticles.torrent.spi.RecordingSwarm.awaitOn;
 import static shoal.verticles.torrent.spi.RecordingSwarm.on;
 

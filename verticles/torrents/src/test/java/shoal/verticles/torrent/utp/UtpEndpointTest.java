@@ -3,7 +3,7 @@ package shoal.verticles.torrent.utp;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static shoal.verticles.client.Blocking.await;
+import static shoal.verticles.client.BlockingWait.await;
 import static shoal.verticles.torrent.spi.RecordingSwarm.awaitOn;
 import static shoal.verticles.torrent.spi.RecordingSwarm.on;
 

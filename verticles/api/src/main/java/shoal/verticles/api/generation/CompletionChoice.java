@@ -1,0 +1,119 @@
+package shoal.verticles.api.generation;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.verticles.bus.Local;
+
+/** One generation of an answer. It gathers the coordinator's events into blocks, and reports each step to the {@link ResponseWriter}. */
+public final class CompletionChoice {
+    private final int index;
+    private final String id;
+    private final Local.GenerationAccepted accepted;
+    private final List<ContentBlock> blocks = new ArrayList<>();
+    private final List<ContentBlock> calls = new ArrayList<>();
+    private List<List<Local.Logprob>> promptLogprobs = List.of();
+    private @Nullable ContentBlock open;
+    private Local.GenerationNews.@Nullable Ended ended;
+
+    CompletionChoice(int index, String id, Local.GenerationAccepted accepted) {
+        this.index = index;
+        this.id = id;
+        this.accepted = accepted;
+    }
+
+    public int index() {
+        return index;
+    }
+
+    public Local.GenerationAccepted accepted() {
+        return accepted;
+    }
+
+    public List<ContentBlock> blocks() {
+        return Collections.unmodifiableList(blocks);
+    }
+
+    public List<ContentBlock> calls() {
+        return Collections.unmodifiableList(calls);
+    }
+
+    public String text(ContentBlock.Kind kind) {
+        return blocks.stream()
+                .filter(block -> block.kind() == kind)
+                .map(ContentBlock::text)
+                .collect(Collectors.joining());
+    }
+
+    /** As in {@link Local.GenerationNews.PromptScored}. */
+    public List<List<Local.Logprob>> promptLogprobs() {
+        return promptLogprobs;
+    }
+
+    public boolean isRunning() {
+        return ended == null;
+    }
+
+    /** This is known from {@link ResponseWriter#ended} on. */
+    public Local.GenerationNews.Ended ended() {
+        return Objects.requireNonNull(ended);
+    }
+
+    void scored(Local.GenerationNews.PromptScored scores) {
+        promptLogprobs = scores.logprobs();
+    }
+
+    void add(Local.GenerationNews.Piece piece, ResponseWriter answer) {
+        piece.events().forEach(event -> add(event, answer));
+        answer.token(this, piece.logprobs());
+    }
+
+    void end(Local.GenerationNews.Ended end, ResponseWriter answer) {
+        ended = end;
+        end.events().forEach(event -> add(event, answer));
+        close(answer);
+        answer.ended(this);
+    }
+
+    private void add(ReplyEvent event, ResponseWriter answer) {
+        switch (event) {
+            case ReplyEvent.Text(String text) -> append(ContentBlock.Kind.TEXT, text, answer);
+            case ReplyEvent.Thought(String text) -> append(ContentBlock.Kind.THOUGHT, text, answer);
+            case ReplyEvent.CallStart(String name) -> open(ContentBlock.Kind.CALL, name, answer);
+            case ReplyEvent.Arguments(String json) -> append(ContentBlock.Kind.CALL, json, answer);
+            case ReplyEvent.CallEnd(boolean valid) -> {
+                calls.getLast().endCall(valid);
+                close(answer);
+            }
+        }
+    }
+
+    private void append(ContentBlock.Kind kind, String text, ResponseWriter answer) {
+        ContentBlock block = open != null && open.kind() == kind ? open : open(kind, "", answer);
+        block.append(text);
+        answer.grew(this, block, text);
+    }
+
+    private ContentBlock open(ContentBlock.Kind kind, String tool, ResponseWriter answer) {
+        close(answer);
+        var block = new ContentBlock(kind, blocks.size(), id, tool);
+        blocks.add(block);
+        if (kind == ContentBlock.Kind.CALL) {
+            calls.add(block);
+        }
+        open = block;
+        answer.opened(this, block);
+        return block;
+    }
+
+    private void close(ResponseWriter answer) {
+        if (open != null) {
+            answer.closed(open);
+            open = null;
+        }
+    }
+}

@@ -1,4 +1,0 @@
-package shoal.verticles.api.generation;
-
-/** A vendor's request in Shoal's terms. */
-public record Translation(GenerationRequest request, AnswerForm form) {}

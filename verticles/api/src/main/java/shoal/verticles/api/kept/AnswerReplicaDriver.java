@@ -1,0 +1,178 @@
+package shoal.verticles.api.kept;
+
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.kept.AnswerReplicationReply;
+import shoal.codec.internal.kept.AnswerReplicaEffect;
+import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.verticles.driver.EffectLoop;
+import shoal.verticles.driver.MachineDriver;
+
+/** Drives the {@link AnswerReplica} of each answer on the shelf. One event loop. */
+final class AnswerReplicaDriver {
+    /** So many finished answers go to a returning standby at a time. A day's would take all streams of its connection. */
+    private static final int RESENT_AT_ONCE = 32;
+
+    private final Vertx vertx;
+    private final StandbyTransport standbys;
+    private final BackgroundGeneration.Shared writers;
+    private final Map<KeptAnswer, Driver> drivers = new HashMap<>();
+    private final KeptAnswerStore shelf = new KeptAnswerStore(KeptAnswerStore.CAPACITY, this::dropped);
+    private final SequencedSet<KeptAnswer> toResend = new LinkedHashSet<>();
+    private final Set<KeptAnswer> resending = new HashSet<>();
+
+    AnswerReplicaDriver(Vertx vertx, StandbyTransport standbys, BackgroundGeneration.Shared writers) {
+        this.vertx = vertx;
+        this.standbys = standbys;
+        this.writers = writers;
+    }
+
+    KeptAnswerStore shelf() {
+        return shelf;
+    }
+
+    /** @param first makes a writer, a copy or a stopped answer of it @throws ApiException if the shelf has no room */
+    void add(KeptAnswer answer, AnswerReplicaInput first) {
+        // The shelf must know the answer's size and state, but no effect may run before it has agreed.
+        List<AnswerReplicaEffect> effects = answer.replica.handle(first, MachineDriver.nowNanos());
+        shelf.add(answer);
+        if (shelf.holds(answer)) {
+            var driver = new Driver(answer);
+            drivers.put(answer, driver);
+            effects.forEach(driver::carryOut);
+            driver.setTimer();
+        }
+    }
+
+    void feed(KeptAnswer answer, AnswerReplicaInput input) {
+        if (drivers.get(answer) instanceof Driver driver) {
+            driver.feed(input);
+        }
+    }
+
+    AnswerReplicationReply receive(KeptAnswer answer, AnswerReplicaInput.Received message) {
+        Driver driver = Objects.requireNonNull(drivers.get(answer));
+        Promise<AnswerReplicationReply> reply = Promise.promise();
+        driver.respond = reply::complete;
+        driver.feed(message);
+        driver.respond = _ -> {};
+        return reply.future().result();
+    }
+
+    private void dropped(KeptAnswer answer) {
+        feed(answer, new AnswerReplicaInput.Dropped());
+        drivers.remove(answer);
+        toResend.remove(answer);
+    }
+
+    /** A standby that returns may have started anew, and machines are upgraded one after the other. */
+    void resendTo(NodeId standby) {
+        shelf.all().stream()
+                .filter(each -> each.replica.transcript().isWhole()
+                        && each.replica.origin().admits(standby))
+                .forEach(toResend::add);
+        resend();
+    }
+
+    private void resend() {
+        while (resending.size() < RESENT_AT_ONCE && !toResend.isEmpty()) {
+            KeptAnswer answer = toResend.removeLast();
+            resending.add(answer);
+            feed(answer, new AnswerReplicaInput.Resend());
+        }
+    }
+
+    /** A {@link MachineDriver} would defer the inputs of HTTP requests, each of which has a context of its own. */
+    private final class Driver {
+        private final KeptAnswer answer;
+        private final EffectLoop<AnswerReplicaInput, AnswerReplicaEffect> loop;
+        private final Map<Long, Promise<Void>> calls = new HashMap<>();
+        private Consumer<AnswerReplicationReply> respond = _ -> {};
+        private Promise<Void> copied = Promise.promise();
+        private @Nullable BackgroundGeneration writer;
+        private long timer = -1;
+        private long timerNanos = Long.MAX_VALUE;
+
+        Driver(KeptAnswer answer) {
+            this.answer = answer;
+            loop = new EffectLoop<>(answer.replica, this::carryOut, (_, _) -> shelf.remove(answer));
+        }
+
+        void feed(AnswerReplicaInput input) {
+            if (loop.feed(input)) {
+                setTimer();
+            }
+        }
+
+        void setTimer() {
+            long deadline = answer.replica.deadlineNanos();
+            if (deadline < timerNanos) {
+                vertx.cancelTimer(timer);
+                timerNanos = deadline;
+                long millis =
+                        Duration.ofNanos(deadline - MachineDriver.nowNanos()).toMillis();
+                timer = vertx.setTimer(Math.max(0, millis) + 1, _ -> {
+                    timerNanos = Long.MAX_VALUE;
+                    feed(new AnswerReplicaInput.Tick());
+                });
+            }
+        }
+
+        void carryOut(AnswerReplicaEffect effect) {
+            switch (effect) {
+                case AnswerReplicaEffect.StartWriting(boolean isTakeover) -> {
+                    copied = Promise.promise();
+                    writer = new BackgroundGeneration(writers, answer, isTakeover, copied.future(), this::feed);
+                    writer.start();
+                }
+                case AnswerReplicaEffect.StopWriting() -> {
+                    Objects.requireNonNull(writer).cancel();
+                    writer = null;
+                }
+                case AnswerReplicaEffect.Changed() -> {
+                    shelf.count(answer);
+                    answer.changed();
+                }
+                case AnswerReplicaEffect.HangUp() -> answer.hangUp("");
+                case AnswerReplicaEffect.FindStandbys() ->
+                    standbys.connected().onSuccess(all -> feed(new AnswerReplicaInput.Standbys(all)));
+                case AnswerReplicaEffect.Send send -> send(send);
+                case AnswerReplicaEffect.Abandon(long call) ->
+                    Optional.ofNullable(calls.remove(call)).ifPresent(Promise::complete);
+                case AnswerReplicaEffect.Respond(AnswerReplicationReply reply) -> respond.accept(reply);
+                case AnswerReplicaEffect.Copied() -> {
+                    copied.tryComplete();
+                    vertx.runOnContext(_ -> {
+                        resending.remove(answer);
+                        resend();
+                    });
+                }
+                case AnswerReplicaEffect.Drop() -> shelf.remove(answer);
+            }
+        }
+
+        private void send(AnswerReplicaEffect.Send wish) {
+            long call = wish.call();
+            Promise<Void> givenUp = Promise.promise();
+            calls.put(call, givenUp);
+            standbys.send(wish.to(), answer.id + "/copy", answer.user, wish.message(), givenUp.future())
+                    .onComplete(reply -> {
+                        calls.remove(call);
+                        feed(new AnswerReplicaInput.Replied(call, reply.result()));
+                    });
+        }
+    }
+}

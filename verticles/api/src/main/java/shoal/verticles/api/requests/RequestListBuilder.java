@@ -1,0 +1,111 @@
+package shoal.verticles.api.requests;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.MachineNames;
+import shoal.codec.people.People;
+import shoal.codec.people.Person;
+import shoal.codec.residency.ModelState;
+import shoal.codec.residency.SwarmPicture;
+import shoal.verticles.order.RequestList;
+
+/** Describes this machine's requests at one moment, in the names that people know. Give it the oldest first. */
+final class RequestListBuilder {
+    private static final Pattern LOOPBACK = Pattern.compile("|127\\..*|[0:]+:1");
+    private static final int MAX_TEXT = 300;
+    private static final int MAX_MACHINES = 32;
+
+    private final NodeId self;
+    private final People people;
+    private final MachineNames machines;
+    private final Map<String, String> modelNames = new HashMap<>();
+    private final Map<String, ModelState> loads = new HashMap<>();
+    private final Set<List<String>> embedders = new HashSet<>();
+    private final long nowNanos = System.nanoTime();
+
+    RequestListBuilder(SwarmPicture swarm, People people) {
+        this.people = people;
+        self = swarm.self();
+        machines = MachineNames.of(swarm.inventory().members());
+        swarm.inventory().models().forEach(model -> modelNames.putIfAbsent(model.servedFile(), model.name()));
+        swarm.loads().forEach(load -> loads.put(load.file(), load));
+    }
+
+    RequestList.Row describe(InFlightRequest request) {
+        String work = work(request);
+        return new RequestList.Row(
+                request.id,
+                who(request),
+                model(request),
+                askedAt(request),
+                Duration.ofNanos(nowNanos - request.begunNanos).toSeconds(),
+                work != null,
+                work != null ? work : awaited(request),
+                work == null || request.reading == null ? "" : Bounds.abridge(request.reading.text(), MAX_TEXT),
+                request.tokens,
+                work == null
+                        ? List.of()
+                        : computing(request).stream().limit(MAX_MACHINES).toList());
+    }
+
+    String who(InFlightRequest request) {
+        OptionalLong id = Person.idOf(request.user);
+        if (id.isPresent()) {
+            return people.persons().get(id.getAsLong()) instanceof Person person ? person.name() : "unknown";
+        }
+        return LOOPBACK.matcher(request.user).matches()
+                ? askedAt(request)
+                : machines.byShortId().getOrDefault(request.user, Bounds.abridge(request.user, MAX_TEXT));
+    }
+
+    String model(InFlightRequest request) {
+        return modelNames.getOrDefault(request.file, request.file);
+    }
+
+    private String askedAt(InFlightRequest request) {
+        return machines.of(Objects.requireNonNullElse(request.origin, self));
+    }
+
+    private @Nullable String work(InFlightRequest request) {
+        if (request.lacksMachines || request.coordinator == null) {
+            return null;
+        }
+        if (request.isHandedOn) {
+            return "sent to " + machines.of(request.coordinator);
+        }
+        // A coordinator tells nothing of an embedding before its end, but it takes one user's in order.
+        return request.textsToEmbed > 0 && embedders.add(List.of(request.user, request.file))
+                ? "embedding " + InFlightRequest.counted(request.textsToEmbed, "text")
+                : request.work();
+    }
+
+    private String awaited(InFlightRequest request) {
+        if (request.lacksMachines) {
+            return "waiting for a machine";
+        }
+        return request.coordinator != null
+                        || loads.get(request.file) instanceof ModelState load && load.phase() == ModelState.Phase.LOADED
+                ? "queued"
+                : "waiting for the model";
+    }
+
+    /** Spares may help to read a prompt, and a request moves between the model's pipelines. */
+    private List<String> computing(InFlightRequest request) {
+        if (request.reading != null && !request.reading.machines().isEmpty()) {
+            return request.reading.machines();
+        }
+        return loads.get(request.file) instanceof ModelState load
+                ? load.nodes().stream().map(machines::of).toList()
+                : List.of();
+    }
+}

@@ -1,0 +1,226 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.CompositeFuture;
+import io.vertx.core.Future;
+import io.vertx.ext.web.RoutingContext;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.CommandException;
+import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.MachineNames;
+import shoal.codec.member.Member;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.people.Person;
+import shoal.codec.residency.Inventory;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.residency.Routing;
+import shoal.codec.residency.SwarmPicture;
+import shoal.codec.wire.Availability;
+import shoal.codec.wire.ModelPreset;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.hub.Catalogue;
+
+/** The picture of the swarm, as the HTTP routes read it. One event loop. */
+public final class ClusterStateView {
+    private static final Duration DESCRIBING = Duration.ofSeconds(2);
+
+    /** One model whose machine is off must not hold up the list. */
+    private static final Duration LISTING = Duration.ofMillis(500);
+
+    private final CommandBus bus;
+    private final CoordinatorProxyServer door;
+    private final boolean hasRoster;
+    private Inventory inventory = Inventory.NONE;
+    private final SingleFlight<SwarmPicture> unconfirmed;
+
+    /** @param hasRoster false for a role, which knows other coordinators only by polling them */
+    public ClusterStateView(CommandBus bus, CoordinatorProxyServer door, boolean hasRoster) {
+        this.bus = bus;
+        this.door = door;
+        this.hasRoster = hasRoster;
+        unconfirmed = new SingleFlight<>(() -> bus.picture(false));
+    }
+
+    public Future<SwarmPicture> whole(boolean confirmed) {
+        return (confirmed ? bus.picture(true) : unconfirmed.ask()).onSuccess(swarm -> inventory = swarm.inventory());
+    }
+
+    /** For the models' requests and keep-alives, which a member of a large swarm learns only by asking its controllers. */
+    public Future<SwarmPicture> withUses(SwarmPicture swarm) {
+        return isLarge() ? whole(true) : Future.succeededFuture(swarm);
+    }
+
+    /** By the picture that was read last. */
+    boolean isLarge() {
+        return inventory.members().size() > ControlPlane.SMALL_SWARM;
+    }
+
+    /** A request that another machine has handed on sees this machine's coordinators alone. */
+    public Future<SwarmPicture> of(RoutingContext request, boolean confirmed) {
+        return of(isForwarded(request), confirmed);
+    }
+
+    Future<SwarmPicture> of(boolean isForwarded, boolean confirmed) {
+        return isForwarded ? whole(false).map(SwarmPicture::alone) : whole(confirmed);
+    }
+
+    /** For lists: a machine answers at once, and a role polls first. */
+    public Future<SwarmPicture> current(RoutingContext request) {
+        return of(request, !hasRoster);
+    }
+
+    /** As {@link #current}, but a role whose own coordinator leads the model polls nobody. */
+    public Future<SwarmPicture> about(RoutingContext request, String model) {
+        return of(request, false)
+                .compose(swarm -> hasRoster
+                                || swarm.alone().cards().stream()
+                                        .anyMatch(own -> own.leads() && (model.isEmpty() || model.equals(own.file())))
+                        ? Future.succeededFuture(swarm)
+                        : of(request, true));
+    }
+
+    /** As {@link Routing#find}. Only a confirmed picture says that there is no such model. */
+    public Future<ModelCard> find(RoutingContext request, String name, Predicate<String> meansDefault) {
+        return find(isForwarded(request), name, meansDefault);
+    }
+
+    Future<ModelCard> find(boolean isForwarded, String name, Predicate<String> meansDefault) {
+        return of(isForwarded, false)
+                .map(swarm -> Routing.find(swarm, name, hasRoster ? meansDefault : _ -> false))
+                .recover(_ -> of(isForwarded, true).map(swarm -> Routing.find(swarm, name, meansDefault)))
+                .recover(failure -> Future.failedFuture(
+                        switch (CommandException.codeOf(failure)) {
+                            case NOT_FOUND ->
+                                ApiException.of(404, "model_not_found", String.valueOf(failure.getMessage()));
+                            case NOT_READY -> ApiException.notReady(spell(String.valueOf(failure.getMessage())));
+                            default -> failure;
+                        }));
+    }
+
+    /** Finds a model whose header is known, ready or not. A private swarm's members get it without the texts of its preset. */
+    public Future<ModelCard> describe(RoutingContext request, String name) {
+        return find(request, name, _ -> false)
+                .compose(found -> about(request, found.file()).map(swarm -> {
+                    ModelCard model = swarm.model(found.file());
+                    if (model.isStarting()) {
+                        throw ApiException.notReady("the model '" + model.name()
+                                + "' is still starting, or its coordinator does not answer; ask again");
+                    }
+                    return withholdsTexts(request)
+                            ? new ModelCard(
+                                    model.file(),
+                                    model.ready(),
+                                    model.accepting(),
+                                    model.facts(),
+                                    ModelPreset.named(model.preset().names()))
+                            : model;
+                }))
+                .compose(model -> withHeldContext(model, DESCRIBING));
+    }
+
+    /** The swarm's models, each with the context that a request can get. */
+    public Future<List<ModelCard>> listed(SwarmPicture swarm) {
+        return Future.all(swarm.models().stream()
+                        .map(model -> withHeldContext(model, LISTING))
+                        .toList())
+                .map(CompositeFuture::list);
+    }
+
+    /** A model that is not loaded gets the context that a placement would give it, if that is known in a moment. */
+    private Future<ModelCard> withHeldContext(ModelCard model, Duration patience) {
+        return model.accepting() || !hasRoster
+                ? Future.succeededFuture(model)
+                : bus.ask(Addresses.LONGEST_CONTEXT, model.file())
+                        .timeout(patience.toMillis(), TimeUnit.MILLISECONDS)
+                        .otherwise(0)
+                        .map(tokens -> tokens == 0
+                                ? model
+                                : new ModelCard(
+                                        model.file(),
+                                        model.ready(),
+                                        false,
+                                        model.facts().with(tokens, model.facts().chatTemplate()),
+                                        model.preset()));
+    }
+
+    /** Whether the client must not learn the models' system prompts and messages, as text or as tokens. */
+    public boolean withholdsTexts(RoutingContext request) {
+        return inventory.isPrivate() && CoordinatorProxyServer.asksOnly(request.request());
+    }
+
+    /** By the picture that was read last. */
+    public Optional<SwarmModel> stored(String file) {
+        return inventory.model(file);
+    }
+
+    /** The model's preset, over the sampling that the catalogue has for it. */
+    public ModelPreset presetOf(ModelCard model) {
+        return Catalogue.withSampling(
+                model.preset(), stored(model.file()).map(SwarmModel::source).orElse(model.file()));
+    }
+
+    /** Empty for a role. */
+    public String nameOf(NodeId machine) {
+        return inventory.member(machine).map(Member::name).orElse("");
+    }
+
+    /** As {@link Inventory#spell}. */
+    public String spell(String message) {
+        return inventory.spell(message);
+    }
+
+    /** As {@link MachineNames#remedy}, for a state that lists its machines; empty unless it waits for more. */
+    public String remedy(Local.SwarmState state) {
+        Function<Predicate<Local.NodeState>, Set<NodeId>> ids = which ->
+                state.nodes().stream().filter(which).map(Local.NodeState::node).collect(Collectors.toSet());
+        return state.waitsForNodes()
+                ? MachineNames.of(inventory.members())
+                        .remedy(
+                                ids.apply(_ -> true),
+                                ids.apply(node -> node.state().equals(Availability.RESTING.text())))
+                : "";
+    }
+
+    /** Returns the same object at each call. Call it once the request has passed its guards. */
+    public Requester requester(RoutingContext request) {
+        String key = Requester.class.getName();
+        if (request.get(key) == null) {
+            request.put(key, new HttpRequester(request, user(request), forwarder(request)));
+        }
+        return request.get(key);
+    }
+
+    /** The machine that has handed a request on; null for one that came here directly. */
+    public @Nullable NodeId forwarder(RoutingContext request) {
+        return isForwarded(request) ? NodeId.parse(request.request().getHeader(CoordinatorProxyServer.FORWARDER)) : null;
+    }
+
+    public boolean isForwarded(RoutingContext request) {
+        return door.user(request.request()) != null;
+    }
+
+    /** Names the client for queues and caches: a person, or else the address that its request comes from. */
+    public String user(RoutingContext request) {
+        if (door.user(request.request()) instanceof String elsewhere) {
+            return elsewhere;
+        }
+        if (ApiKeyAuthenticator.personOf(request) instanceof Person person) {
+            return person.user();
+        }
+        return request.request().remoteAddress() == null
+                ? ""
+                : String.valueOf(request.request().remoteAddress().hostAddress());
+    }
+}

@@ -1,0 +1,376 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClient;
+import io.vertx.core.http.HttpClientRequest;
+import io.vertx.core.http.HttpClientResponse;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.PoolOptions;
+import io.vertx.core.http.RequestOptions;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.people.Person;
+import shoal.codec.serving.Users;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.SameOriginCheck;
+import shoal.verticles.api.requests.InFlightRequest;
+import shoal.verticles.api.requests.InFlightRequests;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+
+/**
+ * Takes what other machines of the cluster hand on. A job goes to its model's coordinator. An HTTP request goes to its HTTP server, so
+ * that what is checked there is checked for it too. One event loop.
+ */
+public final class CoordinatorProxyServer {
+    /** Names the client, after a token that only this process knows. A request with this header is not forwarded again. */
+    private static final String HEADER = SameOriginCheck.FORWARDED;
+
+    /** Marks the request of a member that may not coordinate. A client that sends it itself only gives up rights. */
+    private static final String ASKS_ONLY = "Shoal-Asks-Only";
+
+    /** Has the id of the machine that has handed a request on. It counts only beside {@link #HEADER}. */
+    static final String FORWARDER = "Shoal-Forwarder";
+
+    private static final int MAX_REQUESTS = 65_536;
+
+    private final Peers endpoint;
+    private final Profile profile;
+    private final @Nullable String key;
+    private final IntSupplier port;
+    private final LocalJobSubmitter own;
+    private final ApiMetrics metrics;
+    private final HttpClient client;
+    private final String word;
+    private final InFlightRequests requests;
+    private BooleanSupplier isPrivate = () -> false;
+
+    /**
+     * @param key of the own HTTP server, null for none
+     * @param port of it, once it listens
+     */
+    public CoordinatorProxyServer(
+            Vertx vertx,
+            Peers endpoint,
+            Profile profile,
+            @Nullable String key,
+            IntSupplier port,
+            LocalJobSubmitter own,
+            InFlightRequests requests,
+            ApiMetrics metrics) {
+        this.requests = requests;
+        this.own = own;
+        this.metrics = metrics;
+        this.endpoint = endpoint;
+        this.profile = profile;
+        this.key = key;
+        this.port = port;
+        // Connections stay open. If one closed with its response, the client would lose the bytes that it has not read
+        // yet.
+        client = vertx.createHttpClient(new PoolOptions().setHttp1MaxSize(MAX_REQUESTS));
+        byte[] random = new byte[16];
+        new SecureRandom().nextBytes(random);
+        word = HexFormat.of().formatHex(random);
+    }
+
+    /** A job's news have the tokens of the system prompt, which a private swarm keeps from its members. Call it before {@link #start}. */
+    public CoordinatorProxyServer privateWhen(BooleanSupplier given) {
+        isPrivate = given;
+        return this;
+    }
+
+    public void start() {
+        endpoint.onStream(StreamKind.DOOR, this::serve);
+    }
+
+    private RequestOptions toOwnServer(HttpMethod method, String path) {
+        var options = new RequestOptions()
+                .setHost(profile.api().hostHere())
+                .setPort(port.getAsInt())
+                .setMethod(method)
+                .setURI(path);
+        if (profile.api().isLoopback()) {
+            options.putHeader("Host", "localhost");
+        }
+        return key == null ? options : options.putHeader("Authorization", "Bearer " + key);
+    }
+
+    /** Returns the client of a forwarded request, or null for a request that came here directly. */
+    @Nullable String user(HttpServerRequest request) {
+        String sent = request.getHeader(HEADER);
+        if (sent == null || sent.length() < word.length()) {
+            return null;
+        }
+        boolean known = MessageDigest.isEqual(
+                sent.substring(0, word.length()).getBytes(StandardCharsets.UTF_8),
+                word.getBytes(StandardCharsets.UTF_8));
+        return known ? sent.substring(word.length()).strip() : null;
+    }
+
+    /** Whether the request comes from a member that may not see other people's text. */
+    public static boolean asksOnly(HttpServerRequest request) {
+        return request.headers().contains(ASKS_ONLY);
+    }
+
+    private void serve(FrameStream stream) {
+        Profile.Cluster cluster = profile.cluster();
+        var inner = new Inner(stream);
+        var job = new OwnedElsewhere(stream);
+        stream.onFrame(frame -> {
+            switch (frame) {
+                case Frame.DoorTrace(TraceContext parent) -> inner.trace = parent;
+                case Frame.DoorAsk _, Frame.DoorMessage _
+                when !stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer()) ->
+                    stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
+                case Frame.DoorMessage _
+                when isPrivate.getAsBoolean() && !stream.peer().right().includes(Right.COORDINATE) ->
+                    stream.refuse(
+                            ErrorCode.NOT_ALLOWED,
+                            "a private swarm takes whole requests from its members, and no jobs.");
+                case Frame.DoorMessage _ -> job.take(frame);
+                case Frame.DoorAsk ask -> {
+                    if (!isTaken(ask)) {
+                        stream.refuse(
+                                ErrorCode.NOT_ALLOWED, "GET and POST of the model routes are handed on, nothing else.");
+                    } else {
+                        inner.begin(ask);
+                    }
+                }
+                case Frame.Refused _ -> stream.reset();
+                default -> stream.refuse(ErrorCode.UNSUPPORTED, "a door takes requests, not " + frame.type());
+            }
+        });
+    }
+
+    /** A member that lacks the right to ask cannot open this kind of stream. */
+    private boolean isMember(PeerConnection peer) {
+        return peer.isTrusted()
+                && peer.has(Feature.MEMBERS)
+                && peer.cluster().equals(profile.cluster().name());
+    }
+
+    /** Refuses anything that could be read as more than one line of a request. */
+    private static boolean isTaken(Frame.DoorAsk ask) {
+        return (ask.method().equals("GET") || ask.method().equals("POST"))
+                && ask.path().matches("/(v1/|api/|infill|tokenize|detokenize|rerank).*")
+                && ask.path().chars().allMatch(c -> c > ' ' && c < 127)
+                && ask.lastEventId().chars().allMatch(c -> c >= ' ' && c < 127)
+                && ask.user().chars().allMatch(c -> c > ' ' && c < 127);
+    }
+
+    /** A member that may not coordinate is one user, whichever address it names. Its people are apart, but only by its word. */
+    private String user(PeerConnection peer, String named) {
+        if (peer.isCoordinatorOf(profile.cluster().name())) {
+            return named;
+        }
+        return Users.isPerson(named) && Person.idOf(named).isPresent()
+                ? Users.behind(peer.id().toHex(), Users.who(named))
+                : peer.id().toShortHex();
+    }
+
+    /** One job of a machine that owns its client's answer. */
+    private final class OwnedElsewhere {
+        private final FrameStream stream;
+        private boolean hasBegun;
+        private boolean gone;
+        private @Nullable JobAttempt attempt;
+
+        /** Null if the other machine lists the request. */
+        private InFlightRequest.@Nullable Job listed;
+
+        OwnedElsewhere(FrameStream stream) {
+            this.stream = stream;
+        }
+
+        /** The first message is the job, and each further one the wish to finish or discard it. */
+        void take(Frame frame) {
+            if (attempt != null && ProxyMessageCodec.isDiscard(frame)) {
+                attempt.discard();
+            } else if (attempt != null) {
+                attempt.finish();
+            } else if (!hasBegun) {
+                hasBegun = true;
+                metrics.begun();
+                stream.onClose(() -> {
+                    gone = true;
+                    metrics.over();
+                    stop();
+                });
+                endpoint.vertx()
+                        .executeBlocking(
+                                () -> ProxyMessageCodec.readJob(
+                                        frame, UUID.randomUUID().toString()),
+                                false)
+                        .onFailure(malformed ->
+                                stream.refuse(ErrorCode.MALFORMED, "that is no job: " + malformed.getMessage()))
+                        .onSuccess(wish -> {
+                            List<String> meant = wish.model().isEmpty() ? own.models() : List.of(wish.model());
+                            if (meant.size() > 1) {
+                                stream.refuse(
+                                        ErrorCode.UNSUPPORTED,
+                                        "this machine has several models, and the job names none. Update Shoal on yours.");
+                            } else {
+                                start(meant.isEmpty() ? "" : meant.getFirst(), wish);
+                            }
+                        });
+            }
+        }
+
+        private void start(String file, ProxyMessageCodec.Addressed wish) {
+            if (gone) {
+                return;
+            }
+            Local.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
+            if (!requests.takesJobs(file) && !(job instanceof Local.StartGeneration text && text.resumed() != null)) {
+                // After NOT_READY the job's owner would ask here again and again.
+                tell(new Local.GenerationNews.Broken(
+                        ErrorCode.BUSY,
+                        "the machine that coordinates this model is shutting down or restarting. Ask again shortly"));
+                return;
+            }
+            if (!wish.isListed()) {
+
+                listed = requests.open(job.user(), file, stream.peer().id()).add(job, this::withdraw);
+                listed.sentTo(endpoint.nodeId());
+            }
+            attempt = own.start(own.of(file), job, this::tell);
+        }
+
+        /** A bad request is an end after which no version tries another coordinator. */
+        private void withdraw(ApiException why) {
+            if (!why.code().equals(ApiException.CANCELLED)) {
+                return; // This machine ends, and the job's owner then looks for another coordinator.
+            }
+            if (attempt != null) {
+                attempt.discard();
+            }
+            tell(new Local.BadRequest(String.valueOf(why.getMessage())));
+        }
+
+        private void tell(Local news) {
+            if (listed != null) {
+                listed.hear(news);
+            }
+            if (!(news instanceof Local.GenerationNews.Reading reading)
+                    || stream.peer().has(Feature.READING)
+                            && (listed == null || !reading.text().isEmpty())) {
+                stream.send(ProxyMessageCodec.write(news));
+            }
+            if (LocalJobSubmitter.isLast(news)) {
+                stream.end();
+                stop();
+            }
+        }
+
+        private void stop() {
+            if (listed != null) {
+                listed.close();
+            }
+            if (attempt != null) {
+                attempt.stop();
+            }
+        }
+    }
+
+    /** One request to the own HTTP server. */
+    private final class Inner {
+        private final FrameStream stream;
+        private @Nullable HttpClientRequest request;
+        private @Nullable TraceContext trace;
+        private boolean gone;
+        private boolean over;
+
+        Inner(FrameStream stream) {
+            this.stream = stream;
+        }
+
+        void begin(Frame.DoorAsk ask) {
+            stream.onClose(() -> {
+                gone = true;
+                HttpClientRequest open = request;
+                if (open != null && !over) {
+                    open.reset();
+                }
+            });
+            RequestOptions options = toOwnServer(HttpMethod.valueOf(ask.method()), ask.path())
+                    .putHeader(FORWARDER, stream.peer().id().toHex())
+                    .putHeader(HEADER, word + " " + user(stream.peer(), ask.user()));
+            if (!stream.peer().right().includes(Right.COORDINATE)) {
+                options.putHeader(ASKS_ONLY, "1");
+            }
+
+            if (!ask.lastEventId().isEmpty()) {
+                options.putHeader("Last-Event-ID", ask.lastEventId());
+            }
+            if (trace != null) {
+                options.putHeader(TraceContext.HEADER, trace.traceparent());
+            }
+            byte[] body = Frame.copy(ask.body());
+            if (body.length > 0) {
+                options.putHeader("Content-Type", "application/json");
+            }
+            client.request(options)
+                    .onSuccess(open -> {
+                        request = open;
+                        if (gone) {
+                            open.reset();
+                        }
+                    })
+                    .compose(open -> open.send(Buffer.buffer(body)))
+                    .onFailure(failure -> refuse(String.valueOf(failure.getMessage())))
+                    .onSuccess(this::answer);
+        }
+
+        private void answer(HttpClientResponse response) {
+            String type = response.getHeader("Content-Type");
+            stream.send(new Frame.DoorHead(response.statusCode(), type == null ? "" : type));
+            stream.onDrain(response::resume); // The handler must be there before the stream can fill.
+            response.handler(bytes -> {
+                for (int at = 0; at < bytes.length(); at += Frame.DoorBytes.MAX_BYTES) {
+                    int end = Math.min(bytes.length(), at + Frame.DoorBytes.MAX_BYTES);
+                    stream.send(new Frame.DoorBytes(ByteBuffer.wrap(bytes.getBytes(at, end))));
+                }
+                if (stream.isFull()) {
+                    response.pause();
+                }
+            });
+            response.exceptionHandler(failure -> {
+                if (!gone && !over) {
+                    over = true;
+                    stream.reset();
+                }
+            });
+            response.endHandler(_ -> {
+                over = true;
+                stream.end();
+            });
+        }
+
+        private void refuse(String why) {
+            if (!gone) {
+                over = true;
+                stream.refuse(ErrorCode.LOST, why);
+            }
+        }
+    }
+}

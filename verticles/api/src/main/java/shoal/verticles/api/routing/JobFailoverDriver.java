@@ -1,0 +1,241 @@
+package shoal.verticles.api.routing;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.serving.AnswerOwner;
+import shoal.codec.serving.AnswerOwner.Effect;
+import shoal.codec.serving.AnswerOwner.Input;
+import shoal.codec.wire.Duty;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.requests.InFlightRequest;
+import shoal.verticles.bus.AnswerClock;
+import shoal.verticles.bus.Local;
+import shoal.verticles.driver.MachineDriver;
+
+/** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
+public final class JobFailoverDriver {
+    /** A coordinator takes seconds to start, so the picture need not be read at each question. */
+    private static final long DISCOVERY_PAUSE_NANOS = 1_000_000_000;
+
+    /** A pause that is shorter needs no explanation, and a longer one needs none more often. */
+    private static final long WORD_NANOS = Duration.ofSeconds(2).toNanos();
+
+    private final CoordinatorProxyClient proxy;
+    private final LocalJobSubmitter own;
+    private final ModelCard model;
+    private final Local.Job job;
+    private final TokenQuotaMeter.Tab tab;
+    private final InFlightRequest.Job listed;
+    private final Consumer<Local> client;
+    private final Consumer<String> awaited;
+    private final AnswerClock clock = new AnswerClock(System.nanoTime());
+    private final AnswerOwner<Local> owner;
+
+    /** Null unless another machine has begun the answer. */
+    private final Local.@Nullable Resumed inherited;
+
+    private final MachineDriver<Input<Local>, Effect<Local>> driver;
+    private @Nullable JobAttempt attempt;
+    private Local.@Nullable GenerationAccepted accepted;
+    private long discoveryNanos = System.nanoTime();
+    private boolean hasBegun;
+    private boolean hasMoved;
+    private boolean cancelled;
+    private boolean hasEnded;
+    private boolean isCutShort;
+    private int tokens;
+    private long spokeNanos = System.nanoTime();
+
+    /** @param client gets the first admission, then the news, each token once; at any time, why the swarm waits */
+    JobFailoverDriver(
+            CoordinatorProxyClient proxy,
+            LocalJobSubmitter own,
+            ModelCard model,
+            Local.Job job,
+            TokenQuotaMeter.Tab tab,
+            InFlightRequest request,
+            Consumer<Local> client,
+            Consumer<String> awaited) {
+        this.awaited = awaited;
+        this.proxy = proxy;
+        this.own = own;
+        this.model = model;
+        this.job = job;
+        this.tab = tab;
+        inherited = job instanceof Local.StartGeneration text ? text.resumed() : null;
+        owner = new AnswerOwner<>(inherited == null ? Progress.NONE : inherited.progress());
+        if (inherited != null) {
+            hasBegun = true;
+        }
+        this.client = ((Consumer<Local>) tab::hear).andThen(client);
+        driver = new MachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
+            cancel();
+            client.accept(new Local.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
+        });
+        listed = request.add(job, this::withdraw);
+    }
+
+    void begin(NodeId coordinator) {
+        // The client hears nothing before it has this object.
+        proxy.vertx().runOnContext(_ -> driver.feed(new Input.Begin<>(coordinator)));
+        carryOut(new Effect.Discover<>());
+    }
+
+    /** As {@link Local.FinishGeneration}. */
+    public void finish() {
+        if (attempt != null) {
+            attempt.finish();
+        }
+    }
+
+    public void cancel() {
+        cancelled = true;
+        tab.close();
+        listed.close();
+        driver.stop();
+        if (attempt != null) {
+            attempt.stop();
+        }
+    }
+
+    /** Ends a job that waits in vain. */
+    void refuse(String why) {
+        refuse(ErrorCode.NOT_READY, why);
+    }
+
+    private void withdraw(ApiException why) {
+        if (attempt != null
+                && accepted != null
+                && job instanceof Local.StartGeneration text
+                && text.client().form() != null) {
+            attempt.discard();
+        }
+        refuse(
+                why.code().equals(ApiException.CANCELLED) ? ErrorCode.CANCELLED : ErrorCode.NOT_READY,
+                String.valueOf(why.getMessage()));
+    }
+
+    private void refuse(ErrorCode code, String why) {
+        if (!cancelled && !hasEnded) {
+            client.accept(new Local.GenerationNews.Broken(code, why));
+            cancel();
+        }
+    }
+
+    private void carryOut(Effect<Local> effect) {
+        switch (effect) {
+            case Effect.Start<Local> wish -> start(wish);
+            case Effect.Stop<Local> _ -> Objects.requireNonNull(attempt).stop();
+            case Effect.Ask<Local>(NodeId coordinator) ->
+                proxy.duty(coordinator, model)
+                        .onComplete((reply, failure) -> driver.feed(
+                                failure == null
+                                                && reply.model()
+                                                        .toHex()
+                                                        .equals(model.facts().digest())
+                                        ? replied(coordinator, reply)
+                                        : new Input.Replied<>(coordinator, null, "")));
+            case Effect.Discover<Local>() -> {
+                if (System.nanoTime() - discoveryNanos >= 0) {
+                    discoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
+                    proxy.coordinators(model).onSuccess(known -> driver.feed(new Input.Known<>(known)));
+                }
+            }
+            case Effect.Deliver<Local> _
+            when !hasBegun && tab.refusal() instanceof String why -> {
+                cancel();
+                client.accept(new Local.GenerationNews.Broken(ErrorCode.BUSY, why));
+            }
+            case Effect.Deliver<Local>(Local piece) -> {
+                hasBegun = true;
+                clock.token();
+                spokeNanos = System.nanoTime();
+                client.accept(piece);
+                if (!isCutShort && tab.mustEnd()) {
+                    isCutShort = true;
+                    finish();
+                }
+            }
+            case Effect.End<Local>(Local last) ->
+                end(hasMoved && last instanceof Local.GenerationNews.Ended whole ? whole.timedBy(clock) : last);
+            case Effect.Fail<Local>(String why) ->
+                end(new Local.GenerationNews.Broken(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
+        }
+    }
+
+    private Input<Local> replied(NodeId coordinator, Frame.OnDuty reply) {
+        boolean works = reply.duty().takesRequests() || reply.duty() == Duty.TAKING_OVER;
+        if (works && !reply.reason().isEmpty() && System.nanoTime() - spokeNanos >= WORD_NANOS) {
+            spokeNanos = System.nanoTime();
+            awaited.accept(reply.reason());
+        }
+        return new Input.Replied<>(coordinator, reply.duty(), reply.reason());
+    }
+
+    private void end(Local last) {
+        hasEnded = true;
+        listed.close();
+        driver.stop();
+        client.accept(isCutShort && last instanceof Local.GenerationNews.Ended ended ? ended.atLimit() : last);
+    }
+
+    private void start(Effect.Start<Local> wish) {
+        int number = wish.attempt();
+        hasMoved = number > 1;
+        listed.sentTo(wish.coordinator());
+        if (hasMoved) {
+            client.accept(new Local.Waiting("", false)); // What the last coordinator waited for holds no longer.
+        }
+        tokens = wish.progress().tokens().size();
+        Local.Job next = job.as(
+                hasMoved ? job.id() + "#" + number : job.id(),
+                accepted == null
+                        ? inherited
+                        : new Local.Resumed(accepted.prompt().ids(), wish.progress()));
+        attempt = proxy.own().equals(wish.coordinator())
+                ? own.start(own.of(model.file()), next, news -> hear(number, news))
+                : proxy.start(wish.coordinator(), model.file(), next, news -> hear(number, news));
+        if (cancelled) {
+            attempt.stop(); // The client has given up at the first news, which came before the attempt was known here.
+        }
+    }
+
+    private void hear(int number, Local news) {
+        if (!owner.isCurrent(number)) {
+            return;
+        }
+        listed.hear(news);
+        switch (news) {
+            case Local.GenerationAccepted first
+            when accepted == null -> {
+                accepted = first;
+                client.accept(first);
+            }
+            case Local.GenerationAccepted _ -> {}
+            case Local.GenerationNews.Reading reading when reading.text().isEmpty() -> {}
+            case Local.GenerationNews.Reading reading -> {
+                spokeNanos = System.nanoTime();
+                awaited.accept(reading.text());
+            }
+            case Local.GenerationNews.Piece piece ->
+                driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));
+            case Local.GenerationNews.Broken(ErrorCode code, String why)
+            when code == ErrorCode.NOT_READY -> driver.feed(new Input.Broken<>(number, why));
+            case Local.GenerationNews.Ended _ -> driver.feed(new Input.Ended<>(number, tokens, news));
+            default -> {
+                if (LocalJobSubmitter.isLast(news)) {
+                    driver.feed(new Input.Ended<>(number, -1, news));
+                } else {
+                    client.accept(news);
+                }
+            }
+        }
+    }
+}

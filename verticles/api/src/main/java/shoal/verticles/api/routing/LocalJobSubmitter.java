@@ -1,0 +1,212 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Future;
+import io.vertx.core.eventbus.MessageConsumer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+
+/**
+ * Gives this process's coordinators their jobs, whichever machine their clients talk to, and counts their tokens.
+ * One event loop.
+ */
+public final class LocalJobSubmitter {
+    private final CommandBus bus;
+    private final ApiMetrics metrics;
+    private final Set<Job> jobs = new HashSet<>();
+    private final Map<Integer, Local.Waiting> waiting = new HashMap<>();
+    /** By their models' files, as they last said. */
+    private final Map<String, CommandBus> known = new HashMap<>();
+
+    public LocalJobSubmitter(CommandBus bus, ApiMetrics metrics) {
+        this.bus = bus;
+        this.metrics = metrics;
+        bus.listenToAll(
+                Addresses.COORDINATES, (from, file) -> know(bus.ofCoordinator(from), file.isEmpty() ? null : file));
+        // The HTTP server starts last, so a coordinator may have found its model before.
+        bus.coordinators()
+                .forEach(each -> each.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false))
+                        .onSuccess(state -> {
+                            if (state.model() != null) {
+                                know(each, state.model());
+                            }
+                        }));
+        bus.listenToAll(Addresses.WAITING, (from, news) -> {
+            waiting.compute(from, (_, _) -> news.reason().isEmpty() ? null : news);
+            List.copyOf(jobs).stream().filter(job -> job.coordinator == from).forEach(job -> job.heard.accept(news));
+        });
+    }
+
+    /** The files of the models that they have found. */
+    public List<String> models() {
+        return List.copyOf(known.keySet());
+    }
+
+    /** The coordinator of a model that a {@link ModelRouter.Route} was given. */
+    public CommandBus require(ModelCard model) {
+        if (of(model.file()) instanceof CommandBus coordinator) {
+            return coordinator;
+        }
+        throw ApiException.notReady("the model '" + model.name() + "' is not coordinated here any more; ask again");
+    }
+
+    Future<Frame.OnDuty> duty(String file) {
+        return of(file) instanceof CommandBus coordinator
+                ? coordinator.ask(Addresses.DUTY, new Frame.AskDuty())
+                : Future.failedFuture("it is not coordinated here");
+    }
+
+    private void know(CommandBus coordinator, @Nullable String file) {
+        known.values().removeIf(each -> each.coordinator() == coordinator.coordinator());
+        if (file != null) {
+            known.put(file, coordinator);
+        }
+    }
+
+    /** The coordinator of this model, or null. */
+    public @Nullable CommandBus of(String file) {
+        return known.get(file);
+    }
+
+    /** The same, or else one that has not found its model yet. */
+    public @Nullable CommandBus orSearching(String file) {
+        return of(file) instanceof CommandBus found
+                ? found
+                : bus.coordinators().stream()
+                        .filter(each ->
+                                known.values().stream().noneMatch(other -> other.coordinator() == each.coordinator()))
+                        .findFirst()
+                        .orElse(null);
+    }
+
+    /** The reason for which a coordinator's requests wait; empty if they do not. */
+    public String waitingReason(CommandBus coordinator) {
+        Local.Waiting news = waiting.get(coordinator.coordinator());
+        return news == null ? "" : news.reason();
+    }
+
+    /** @param heard gets the job's admission, then its news; at any time, why the swarm waits */
+    JobAttempt start(@Nullable CommandBus coordinator, Local.Job wish, Consumer<Local> heard) {
+        var job = new Job(coordinator == null ? -1 : coordinator.coordinator(), wish, heard);
+        jobs.add(job);
+        if (coordinator == null) {
+            job.replied(new Local.GenerationNews.Broken(
+                    ErrorCode.NOT_READY, "this machine does not coordinate that model."));
+            return job;
+        }
+        if (!waitingReason(coordinator).isEmpty()) {
+            heard.accept(waiting.get(job.coordinator));
+        }
+        Future<? extends Local> reply = switch (wish) {
+            case Local.StartGeneration generation -> coordinator.ask(Addresses.START_GENERATION, generation);
+            case Local.Embed embedding -> coordinator.ask(Addresses.EMBED, embedding);
+        };
+        reply.onComplete((admission, failure) -> job.replied(failure == null ? admission : refusal(failure)));
+        return job;
+    }
+
+    private static Local refusal(Throwable failure) {
+        String why = String.valueOf(failure.getMessage());
+        return !(failure instanceof CommandBus.LocalFailure refused) || refused.code() == ErrorCode.NOT_READY
+                ? new Local.GenerationNews.Broken(ErrorCode.NOT_READY, why)
+                : new Local.BadRequest(why);
+    }
+
+    private final class Job implements JobAttempt {
+        private final int coordinator;
+        private final Local.Job wish;
+        private final Consumer<Local> heard;
+        private final MessageConsumer<?> consumer;
+
+        /** News can overtake the admission. Null once that has come. */
+        private @Nullable List<Local> early = new ArrayList<>();
+
+        Job(int coordinator, Local.Job wish, Consumer<Local> heard) {
+            this.coordinator = coordinator;
+            this.wish = wish;
+            this.heard = heard;
+            consumer = bus.listen(Addresses.generation(wish.id()), this::hear);
+        }
+
+        void replied(Local admission) {
+            List<Local> before = Objects.requireNonNull(early);
+            early = null;
+            if (jobs.contains(this)) {
+                hear(admission);
+                before.forEach(this::hear);
+            } else if (admission instanceof Local.GenerationAccepted) {
+                cancel(); // The first one may have come before the coordinator knew the job.
+            }
+        }
+
+        private void hear(Local news) {
+            if (early != null) {
+                early.add(news);
+                return;
+            }
+            if (!jobs.contains(this)) {
+                return;
+            }
+            switch (news) {
+                case Local.GenerationAccepted accepted -> metrics.prompt(accepted.promptTokens());
+                case Local.GenerationNews.Piece _ -> metrics.token();
+                case Local.GenerationNews.Ended end ->
+                    metrics.generated(end.tokens(), end.firstTokenMicros(), end.totalMicros());
+                default -> {}
+            }
+            if (isLast(news)) {
+                end();
+            }
+            heard.accept(news);
+        }
+
+        @Override
+        public void finish() {
+            bus.tell(Addresses.FINISH_GENERATION, new Local.FinishGeneration(wish.id()));
+        }
+
+        @Override
+        public void stop() {
+            if (end()) {
+                cancel();
+            }
+        }
+
+        @Override
+        public void discard() {
+            if (end()) {
+                bus.tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), true));
+            }
+        }
+
+        private void cancel() {
+            bus.tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), false));
+        }
+
+        private boolean end() {
+            consumer.unregister();
+            return jobs.remove(this);
+        }
+    }
+
+    /** Whether nothing is heard of a job after this. */
+    static boolean isLast(Local news) {
+        return news instanceof Local.GenerationNews.Ended
+                || news instanceof Local.EmbedOutcome
+                || news instanceof Local.BadRequest;
+    }
+}

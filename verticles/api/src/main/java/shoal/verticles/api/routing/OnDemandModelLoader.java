@@ -1,0 +1,193 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.models.Supply;
+import shoal.codec.residency.Affinity;
+import shoal.codec.residency.Demand;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.residency.ResidencyEffect;
+import shoal.codec.residency.ResidencyInput;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.KeepAliveTimer;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Has models loaded for requests, and tells their clients why they wait. One event loop. */
+public final class OnDemandModelLoader {
+    private static final long POLL_MILLIS = 20;
+    private static final int MOST_POLLS = 250;
+
+    private final Vertx vertx;
+    private final CommandBus bus;
+    private final boolean isOn;
+    private final Duration interval;
+    private int keepAliveSeconds;
+    private boolean isSet;
+    private final Map<Long, Waiter> waiting = new HashMap<>();
+
+    /** Why each model's requests wait for their admission, while they do. The queue behind them is told the same. */
+    private final Map<String, String> reasons = new HashMap<>();
+
+    private long requests;
+
+    private static final class Waiter {
+        final Promise<Void> admitted = Promise.promise();
+        final Promise<String> refusal = Promise.promise();
+        final UnaryOperator<String> spell;
+        final String file;
+        String why = "";
+
+        Waiter(String file, UnaryOperator<String> spell) {
+            this.file = file;
+            this.spell = spell;
+        }
+    }
+
+    /**
+     * @param isOn false for a role, whose model is always loaded
+     * @param interval as {@link KeepAliveTimer#INTERVAL}
+     * @param keepAliveSeconds {@code api.keepAliveSeconds}
+     */
+    public OnDemandModelLoader(Vertx vertx, CommandBus bus, boolean isOn, Duration interval, int keepAliveSeconds) {
+        this.vertx = vertx;
+        this.keepAliveSeconds = keepAliveSeconds;
+        bus.listen(Addresses.KEEP_ALIVE, seconds -> {
+            this.keepAliveSeconds = seconds;
+            isSet = true;
+        });
+        isSet = keepAliveSeconds * 1000L != Demand.USUAL_KEEP_MILLIS;
+        this.bus = bus;
+        this.isOn = isOn;
+        this.interval = interval;
+        bus.listen(Addresses.DECISIONS, this::heard);
+    }
+
+    public boolean isOn() {
+        return isOn;
+    }
+
+    /** Completes when the model is ready; never, if the client leaves before. It ends an earlier admission of the request. */
+    Future<Void> acquire(
+            Requester request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
+        var wish = new ResidencyInput.Acquire(
+                ++requests, model.file(), keepMillis(request, body, isKept), Affinity.Conversation.NONE);
+        var waiter = new Waiter(model.file(), spell);
+        if (request.admission instanceof Long earlier) {
+            bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(earlier));
+        }
+        request.admission = wish.request();
+        if (request.isOver()) {
+            return waiter.admitted.future();
+        }
+        var silence = new KeepAliveTimer(vertx, interval, () -> keepAlive(request, body, waiter.why));
+        waiting.put(wish.request(), waiter);
+        request.refusal = waiter.refusal.future();
+        request.onEnd(_ -> {
+            silence.stop();
+            waiting.remove(wish.request());
+            bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(wish.request()));
+        });
+        bus.tell(Addresses.PICTURE_NEWS, wish);
+        return waiter.admitted.future().andThen(_ -> {
+            silence.stop();
+            tellWhy(request, waiter.why);
+        });
+    }
+
+    /** The setting does not unload a model of {@code up}. While it was never changed, it leaves an earlier request's wish alone. */
+    private long keepMillis(Requester request, ObjectNode body, boolean isKept) {
+        long asked = ApiKeyAuthenticator.mayManage(request.person()) ? KeepAliveParser.millis(body) : Demand.UNSAID;
+        if (asked != Demand.UNSAID || isKept || !isSet) {
+            return asked;
+        }
+        return keepAliveSeconds < 0 ? Demand.FOREVER : keepAliveSeconds * 1000L;
+    }
+
+    /** A coordinator takes a node that has lost its file for one that is gone, and would send the user to switch it on. */
+    <T> Future<T> blameFiles(ModelCard model, Throwable failure) {
+        return !(failure instanceof ApiException refused && refused.status() == 503)
+                ? Future.failedFuture(failure)
+                : bus.ask(Addresses.SUPPLY, model.file())
+                        .timeout(1, TimeUnit.SECONDS)
+                        .otherwise(Supply.AT_HAND)
+                        .compose(supply -> Future.failedFuture(
+                                switch (supply.kind()) {
+                                    case LOST -> ApiException.notReady(supply.refusalOf(model.name()));
+                                    case CHECKING ->
+                                        ApiException.notReady("the file of " + model.name()
+                                                + " has changed, and is being checked. Ask again");
+                                    case AT_HAND, COMING, UNHEARD, AWAY -> failure;
+                                }));
+    }
+
+    /** Keeps a client from giving up until its turn in the model's queue. */
+    Future<Void> keepWaiting(Requester request, ObjectNode body, ModelCard model, Future<Void> turn) {
+        if (turn.isComplete() || request.isOver()) {
+            return turn;
+        }
+        var silence = new KeepAliveTimer(vertx, interval, () -> keepAlive(request, body, reasons.get(model.file())));
+        request.onEnd(_ -> silence.stop());
+        return turn.andThen(_ -> silence.stop());
+    }
+
+    /** @param whyUnloaded null if the model serves, and only other requests are in the way */
+    private static void keepAlive(Requester request, ObjectNode body, @Nullable String whyUnloaded) {
+        request.keepWaiting(
+                body,
+                Objects.requireNonNullElse(whyUnloaded, "earlier requests are being answered"),
+                whyUnloaded != null);
+    }
+
+    static void tellWhy(Requester request, String why) {
+        if (!why.isEmpty()) {
+            request.putHeader("Shoal-Waited", why.replaceAll("[^ -~]", "?"));
+        }
+    }
+
+    private void heard(ResidencyEffect news) {
+        if (news instanceof ResidencyEffect.Wait(long request, String why)
+                && waiting.get(request) instanceof Waiter waiter) {
+            waiter.why = waiter.spell.apply(why);
+            reasons.put(waiter.file, waiter.why);
+        } else if (news instanceof ResidencyEffect.Admit(long request, NodeId _)
+                && waiting.get(request) instanceof Waiter waiter) {
+            reasons.remove(waiter.file);
+            waiter.admitted.tryComplete();
+        } else if (news instanceof ResidencyEffect.Refuse(long request, String why)
+                && waiting.remove(request) instanceof Waiter waiter) {
+            waiter.admitted.tryFail(ApiException.notReady(why));
+            waiter.refusal.complete(why);
+        }
+    }
+
+    /** Completes when the model has left, or is found to stay for its running answers or for an older machine. */
+    public Future<?> unload(ModelCard model) {
+        bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Unload(model.file()));
+        return awaitUnloaded(model.file(), MOST_POLLS);
+    }
+
+    private Future<?> awaitUnloaded(String file, int polls) {
+        return bus.picture(false)
+                .compose(swarm -> polls > 0
+                                && swarm.loads().stream()
+                                        .anyMatch(state -> state.file().equals(file)
+                                                && state.running() == 0
+                                                && Duration.ZERO.equals(state.expiresIn()))
+                        ? vertx.timer(POLL_MILLIS)
+                                .compose(_ -> awaitUnloaded(file, polls - 1))
+                                .mapEmpty()
+                        : Future.succeededFuture());
+    }
+}

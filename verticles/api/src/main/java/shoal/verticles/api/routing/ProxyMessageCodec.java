@@ -1,0 +1,470 @@
+package shoal.verticles.api.routing;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.base.Varint;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.FrameDecoder;
+import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
+import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.TraceContext;
+import shoal.verticles.bus.Local;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Writes and reads the jobs and their news that travel in {@link Frame.DoorMessage}. docs/internals/PROTOCOL.md has the fields. A reader skips
+ * what follows the fields that it knows.
+ */
+final class ProxyMessageCodec {
+    private static final int MAX_TEXT = Frame.DoorMessage.MAX_BYTES;
+    private static final int MAX_ITEMS = Frame.Generate.MAX_PROMPT_BYTES;
+
+    /** An image in a conversation is one long string. */
+    private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
+                    .streamReadConstraints(StreamReadConstraints.builder()
+                            .maxStringLength(MAX_TEXT)
+                            .build())
+                    .build())
+            .build();
+
+    /** The ordinal is the number on the wire. */
+    private enum Kind {
+        GENERATE,
+        EMBED,
+        FINISH,
+        ACCEPTED,
+        TOO_LONG,
+        BAD_REQUEST,
+        WAITING,
+        SCORES,
+        PIECE,
+        ENDED,
+        BROKEN,
+        EMBEDDED,
+        READING,
+        DISCARD
+    }
+
+    private final ByteWriter out = new ByteWriter();
+
+    private ProxyMessageCodec() {}
+
+    static Frame write(Local message) {
+        var writer = new ProxyMessageCodec();
+        writer.put(message);
+        return new Frame.DoorMessage(writer.out.asBuffer());
+    }
+
+    /**
+     * A job is followed by the file of its model, since a machine coordinates several; by its user, if it is an embedding; and by {@link
+     * Addressed#isListed}.
+     */
+    static Frame write(Local.Job job, String model) {
+        var writer = new ProxyMessageCodec();
+        writer.put((Local) job);
+        writer.out.putText(model);
+        return new Frame.DoorMessage((job instanceof Local.Embed ? writer.out.putText(job.user()) : writer.out)
+                .putByte(1)
+                .asBuffer());
+    }
+
+    static boolean isDiscard(Frame frame) {
+        return frame instanceof Frame.DoorMessage(ByteBuffer bytes)
+                && bytes.hasRemaining()
+                && bytes.get(bytes.position()) == Kind.DISCARD.ordinal();
+    }
+
+    private ByteWriter begin(Kind kind) {
+        return out.putByte(kind.ordinal());
+    }
+
+    private void put(Local message) {
+        switch (message) {
+            case Local.StartGeneration job -> put(job);
+            case Local.Embed job -> {
+                begin(Kind.EMBED);
+                putOptional(job.query(), out::putText);
+                putList(job.inputs(), this::put);
+                putOptional(job.truncate(), this::putFlag);
+                out.putVarint(job.maxTokens()).putVarint(job.dimensions());
+            }
+            case Local.CancelGeneration _ -> begin(Kind.DISCARD);
+            case Local.FinishGeneration _ -> begin(Kind.FINISH);
+            case Local.GenerationAccepted(String model, Local.Tokenized prompt, List<Local.Warning> warnings) -> {
+                begin(Kind.ACCEPTED).putText(model);
+                putTokens(prompt.ids());
+                putList(
+                        prompt.ids().stream().distinct().toList(),
+                        id -> out.putVarint(id)
+                                .putSizedBytes(prompt.vocabulary().apply(id)));
+                putList(warnings, warning -> out.putText(warning.code()).putText(warning.message()));
+                if (warnings.stream().anyMatch(warning -> warning.keptMessages() > 0)) {
+                    warnings.forEach(warning -> out.putVarint(warning.keptMessages()));
+                }
+            }
+            case Local.PromptTooLong(int tokens, int context) ->
+                begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
+            case Local.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
+            case Local.GenerationNews.Reading(String text, int percent, List<String> machines) -> {
+                begin(Kind.READING).putText(text).putVarint(percent + 1);
+                putList(machines, out::putText);
+            }
+            case Local.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
+            case Local.GenerationNews.PromptScored(var scores) -> {
+                begin(Kind.SCORES);
+                putList(scores, this::putLogprobs);
+            }
+            case Local.GenerationNews.Piece piece -> {
+                begin(Kind.PIECE);
+                putList(piece.events(), this::put);
+                putLogprobs(piece.logprobs());
+                piece.token().write(out);
+                piece.provenance().write(out);
+                if (piece.cachedTokens() >= 0) {
+                    out.putVarint(piece.cachedTokens());
+                }
+            }
+            case Local.GenerationNews.Ended end -> put(end);
+            case Local.GenerationNews.Broken(ErrorCode code, String why) ->
+                begin(Kind.BROKEN).putVarint(code.number()).putText(why);
+            case Local.Embedded(List<float[]> vectors, int tokens) -> {
+                begin(Kind.EMBEDDED);
+                putList(
+                        vectors,
+                        vector -> out.putVarint(vector.length).putBytes(Frame.floats(vector, 0, vector.length)));
+                out.putVarint(tokens);
+            }
+            default ->
+                throw new IllegalArgumentException(message.getClass().getSimpleName() + " does not leave the process");
+        }
+    }
+
+    private void put(Local.StartGeneration job) {
+        begin(Kind.GENERATE);
+        put(job.prompt());
+        FrameEncoder.putSampling(out.putVarint(job.maxTokens()), job.sampling());
+        FrameEncoder.putSamplingValues(out, job.chosen());
+        putList(job.stop(), out::putText);
+        putFlag(job.endTokens().ignoresOwn());
+        putTokens(List.copyOf(job.endTokens().further()));
+        putOptional(
+                job.truncation(),
+                cut -> out.putVarint(cut.maxTokens()).putByte((cut.keepsStart() ? 1 : 0) | (cut.lenient() ? 2 : 0)));
+        putFlag(job.logprobs());
+        putFlag(job.scorePrompt());
+        Local.Client client = job.client();
+        out.putText(client.answer()).putText(client.user());
+        putOptional(client.form(), out::putText);
+        putFlag(client.streamed());
+        putFlag(client.receipt());
+        putOptional(client.trace(), trace -> out.putText(trace.traceparent()));
+        putOptional(job.resumed(), resumed -> {
+            putTokens(resumed.prompt());
+            resumed.progress().write(out);
+        });
+    }
+
+    private void put(Local.Prompt prompt) {
+        switch (prompt) {
+            case Local.Prompt.Text(String text) -> out.putByte(0).putText(text);
+            case Local.Prompt.Tokens(List<Integer> ids) -> {
+                out.putByte(1);
+                putTokens(ids);
+            }
+            case Local.Prompt.Gap gap -> {
+                out.putByte(2).putText(gap.before()).putText(gap.after());
+                putList(gap.excerpts(), each -> out.putText(each.name()).putText(each.text()));
+            }
+            case Local.Prompt.Chat chat -> out.putByte(3).putSizedBytes(JSON.writeValueAsBytes(chat));
+            case Local.Prompt.Journalled(Frame.JournalBegun begun) ->
+                out.putByte(4).putSizedBytes(FrameEncoder.toBytes(begun));
+        }
+    }
+
+    private void put(ReplyEvent event) {
+        switch (event) {
+            case ReplyEvent.Text(String text) -> out.putByte(0).putText(text);
+            case ReplyEvent.Thought(String text) -> out.putByte(1).putText(text);
+            case ReplyEvent.CallStart(String name) -> out.putByte(2).putText(name);
+            case ReplyEvent.Arguments(String json) -> out.putByte(3).putText(json);
+            case ReplyEvent.CallEnd(boolean valid) -> out.putByte(4).putByte(valid ? 1 : 0);
+        }
+    }
+
+    private void put(Local.GenerationNews.Ended end) {
+        begin(Kind.ENDED);
+        putList(end.events(), this::put);
+        out.putByte(end.reason().ordinal());
+        putOptional(end.stopText(), out::putText);
+        out.putVarint(end.tokens())
+                .putVarint(end.cachedTokens())
+                .putVarint(end.firstTokenMicros())
+                .putVarint(end.totalMicros());
+        putList(
+                end.stages(),
+                stage -> out.putHash(stage.node().hash())
+                        .putVarint(stage.layers().first())
+                        .putVarint(stage.layers().last())
+                        .putText(stage.kernels()));
+        out.putVarint(end.recoveries());
+        putFlag(end.exact());
+        putOptional(end.receipt(), out::putText);
+    }
+
+    private void putLogprobs(List<Local.Logprob> logprobs) {
+        putList(
+                logprobs,
+                each -> FrameEncoder.putFloat(
+                        out.putVarint(each.token()).putSizedBytes(each.bytes()), each.logProbability()));
+    }
+
+    private void putTokens(List<Integer> tokens) {
+        putList(tokens, token -> out.putVarint(token));
+    }
+
+    private void putFlag(boolean flag) {
+        out.putByte(flag ? 1 : 0);
+    }
+
+    private <T> void putList(List<T> items, Consumer<T> each) {
+        out.putVarint(items.size());
+        items.forEach(each);
+    }
+
+    private <T> void putOptional(@Nullable T value, Consumer<T> put) {
+        putFlag(value != null);
+        if (value != null) {
+            put.accept(value);
+        }
+    }
+
+    /**
+     * @param job the id that a job or a wish to finish gets here
+     * @throws MalformedException if the frame holds no such message
+     */
+    static Local read(Frame frame, String job) {
+        return read(frame, job, Reader::message);
+    }
+
+    /**
+     * @param model empty from a version that names none
+     * @param isListed whether the sender lists its open requests itself, as it does from 0.6 on
+     */
+    record Addressed(Local.Job job, String model, boolean isListed) {}
+
+    /** @throws MalformedException if the frame holds no job */
+    static Addressed readJob(Frame frame, String id) {
+        return read(frame, id, reader -> {
+            if (!(reader.message() instanceof Local.Job job)) {
+                throw new MalformedException("a door's first message is a job");
+            }
+            String model = reader.in().remaining() == 0 ? "" : reader.shortText();
+            return new Addressed(
+                    job instanceof Local.Embed && reader.in().remaining() > 0 ? job.by(reader.shortText()) : job,
+                    model,
+                    reader.in().remaining() > 0 && reader.flag());
+        });
+    }
+
+    private static <T> T read(Frame frame, String job, Function<Reader, T> fields) {
+        if (!(frame instanceof Frame.DoorMessage(ByteBuffer bytes))) {
+            throw new MalformedException("a door takes messages here, not " + frame.type());
+        }
+        try {
+            return fields.apply(new Reader(new ByteCursor(bytes), job));
+        } catch (IllegalArgumentException | JacksonException wrong) {
+            throw new MalformedException("a door's message: " + wrong.getMessage(), wrong);
+        }
+    }
+
+    private record Reader(ByteCursor in, String job) {
+        Local message() {
+            return switch (Kind.values()[number(Kind.values().length - 1)]) {
+                case GENERATE -> generation();
+                case EMBED ->
+                    new Local.Embed(
+                            job,
+                            optional(this::text),
+                            list(this::prompt),
+                            optional(this::flag),
+                            number(),
+                            number(),
+                            "");
+                case DISCARD -> new Local.CancelGeneration(job, true);
+                case FINISH -> new Local.FinishGeneration(job);
+                case ACCEPTED ->
+                    new Local.GenerationAccepted(
+                            text(),
+                            tokenized(),
+                            list(() -> new Local.Warning(text(), text())).stream()
+                                    .map(warning -> in.remaining() == 0 ? warning : warning.keeping(number()))
+                                    .toList());
+                case TOO_LONG -> new Local.PromptTooLong(number(), number());
+                case BAD_REQUEST -> new Local.BadRequest(text());
+                case READING ->
+                    new Local.GenerationNews.Reading(
+                            text(),
+                            in.remaining() == 0 ? -1 : number(101) - 1,
+                            in.remaining() == 0 ? List.of() : list(this::shortText));
+                case WAITING -> new Local.Waiting(text(), false);
+                case SCORES -> new Local.GenerationNews.PromptScored(list(this::logprobs));
+                case PIECE ->
+                    new Local.GenerationNews.Piece(
+                            list(this::event),
+                            logprobs(),
+                            ChosenToken.read(in),
+                            Provenance.read(in),
+                            in.remaining() == 0 ? -1 : number());
+                case ENDED -> ended();
+                case BROKEN -> new Local.GenerationNews.Broken(ErrorCode.ofNumber(number()), text());
+                case EMBEDDED -> new Local.Embedded(list(this::vector), number());
+            };
+        }
+
+        private Local generation() {
+            return new Local.StartGeneration(
+                    job,
+                    prompt(),
+                    number(Frame.Generate.MAX_TOKENS),
+                    FrameDecoder.readSampling(in),
+                    FrameDecoder.readSamplingValues(in),
+                    FrameDecoder.readList(in, "stop texts", Frame.Generate.MAX_STOPS, 1, this::shortText),
+                    new Local.EndTokens(flag(), Set.copyOf(list(this::number))),
+                    optional(this::truncation),
+                    flag(),
+                    flag(),
+                    new Local.Client(
+                            shortText(),
+                            shortText(),
+                            optional(this::shortText),
+                            flag(),
+                            flag(),
+                            TraceContext.parse(optional(this::shortText))),
+                    optional(() -> new Local.Resumed(list(this::number), Progress.read(in))));
+        }
+
+        private Local.Prompt prompt() {
+            return switch (number(4)) {
+                case 0 -> new Local.Prompt.Text(text());
+                case 1 -> new Local.Prompt.Tokens(list(this::number));
+                case 2 ->
+                    new Local.Prompt.Gap(text(), text(), list(() -> new Local.Prompt.Gap.Excerpt(text(), text())));
+                case 3 -> JSON.readValue(bytes(), Local.Prompt.Chat.class);
+                default -> {
+                    var frames = new ArrayList<Frame>();
+                    new FrameDecoder(StreamKind.JOURNAL).feed(ByteBuffer.wrap(bytes()), frames::add);
+                    if (frames.size() != 1 || !(frames.getFirst() instanceof Frame.JournalBegun begun)) {
+                        throw new MalformedException("a journalled prompt is no JOURNAL_BEGUN");
+                    }
+                    yield new Local.Prompt.Journalled(begun);
+                }
+            };
+        }
+
+        private Local.Tokenized tokenized() {
+            List<Integer> ids = list(this::number);
+            var vocabulary = new HashMap<Integer, byte[]>();
+            list(() -> Map.entry(number(), bytes())).forEach(each -> vocabulary.put(each.getKey(), each.getValue()));
+            return new Local.Tokenized(ids, id -> vocabulary.getOrDefault(id, new byte[0]));
+        }
+
+        private ReplyEvent event() {
+            return switch (number(4)) {
+                case 0 -> new ReplyEvent.Text(text());
+                case 1 -> new ReplyEvent.Thought(text());
+                case 2 -> new ReplyEvent.CallStart(text());
+                case 3 -> new ReplyEvent.Arguments(text());
+                default -> new ReplyEvent.CallEnd(flag());
+            };
+        }
+
+        private Local ended() {
+            return new Local.GenerationNews.Ended(
+                    list(this::event),
+                    Frame.StopReason.values()[number(Frame.StopReason.values().length - 1)],
+                    optional(this::text),
+                    number(),
+                    number(),
+                    in.readVarint("microseconds", 0, Varint.MAX),
+                    in.readVarint("microseconds", 0, Varint.MAX),
+                    list(() -> new Local.StageRun(
+                            new NodeId(in.readHash("node")), new LayerRange(number(), number()), text())),
+                    number(),
+                    flag(),
+                    optional(this::text));
+        }
+
+        private List<Local.Logprob> logprobs() {
+            return list(() -> new Local.Logprob(number(), bytes(), FrameDecoder.readFloat(in, "log probability")));
+        }
+
+        private float[] vector() {
+            float[] vector = new float[in.readCount("values", MAX_ITEMS, Float.BYTES)];
+            in.readSlice("values", vector.length * Float.BYTES)
+                    .order(ByteOrder.LITTLE_ENDIAN)
+                    .asFloatBuffer()
+                    .get(vector);
+            return vector;
+        }
+
+        private int number() {
+            return number(Integer.MAX_VALUE);
+        }
+
+        private int number(int most) {
+            return (int) in.readVarint("a number", 0, most);
+        }
+
+        private Local.Truncation truncation() {
+            int most = number();
+            long bits = in.readVarint("truncation", 0, 3);
+            return new Local.Truncation(most, (bits & 1) != 0, (bits & 2) != 0);
+        }
+
+        private boolean flag() {
+            return FrameDecoder.readFlag(in, "a flag");
+        }
+
+        private byte[] bytes() {
+            return in.readSizedBytes("bytes", MAX_TEXT);
+        }
+
+        private String text() {
+            return in.readText("a text", MAX_TEXT);
+        }
+
+        private String shortText() {
+            return in.readText("a text", Frame.MAX_TEXT_BYTES);
+        }
+
+        private <T> List<T> list(Supplier<T> item) {
+            return FrameDecoder.readList(in, "items", MAX_ITEMS, 1, item);
+        }
+
+        private <T> @Nullable T optional(Supplier<T> value) {
+            return flag() ? value.get() : null;
+        }
+    }
+}

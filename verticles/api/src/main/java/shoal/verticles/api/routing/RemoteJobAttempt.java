@@ -1,0 +1,96 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.util.function.Consumer;
+import shoal.codec.base.MalformedException;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.bus.Local;
+import shoal.verticles.peer.FrameStream;
+
+/** A job at another machine's coordinator. One event loop. */
+final class RemoteJobAttempt implements JobAttempt {
+    /** A reset would drop the wish to discard on its way. An older coordinator needs one, since it reads that wish as one to finish. */
+    private static final long DISCARD_MILLIS = 2000;
+
+    private final Vertx vertx;
+    private final Consumer<Local> heard;
+    private final Future<FrameStream> stream;
+    private boolean over;
+    private boolean isSent;
+
+    /** @param heard as for {@link LocalJobSubmitter#start}; a stream that breaks is {@link ErrorCode#NOT_READY} */
+    RemoteJobAttempt(Vertx vertx, Future<FrameStream> opening, String model, Local.Job job, Consumer<Local> heard) {
+        this.vertx = vertx;
+        this.heard = heard;
+        stream = opening;
+        Future<Frame> written = vertx.executeBlocking(() -> ProxyMessageCodec.write(job, model), false)
+                .onFailure(tooLarge -> hear(new Local.BadRequest(
+                        "the request cannot be handed to the coordinator: " + tooLarge.getMessage())));
+        Future.all(opening, written)
+                .onFailure(failure -> lost(String.valueOf(failure.getMessage())))
+                .onSuccess(_ -> {
+                    if (!over) {
+                        isSent = true;
+                        opening.result()
+                                .onClose(() -> lost("the coordinator of this model is gone"))
+                                .onFrame(this::take)
+                                .send(written.result());
+                    }
+                });
+    }
+
+    private void take(Frame frame) {
+        try {
+            hear(
+                    frame instanceof Frame.Refused(ErrorCode code, String why)
+                            ? new Local.GenerationNews.Broken(code, why)
+                            : ProxyMessageCodec.read(frame, ""));
+        } catch (MalformedException malformed) {
+            hear(new Local.GenerationNews.Broken(ErrorCode.MALFORMED, String.valueOf(malformed.getMessage())));
+        }
+    }
+
+    private void lost(String why) {
+        hear(new Local.GenerationNews.Broken(ErrorCode.NOT_READY, why));
+    }
+
+    private void hear(Local news) {
+        if (!over) {
+            if (LocalJobSubmitter.isLast(news)) {
+                over = true;
+                stream.onSuccess(FrameStream::end);
+            }
+            heard.accept(news);
+        }
+    }
+
+    @Override
+    public void finish() {
+        if (!over) {
+            stream.onSuccess(open -> open.send(ProxyMessageCodec.write(new Local.FinishGeneration(""))));
+        }
+    }
+
+    @Override
+    public void stop() {
+        if (!over) {
+            over = true;
+            stream.onSuccess(FrameStream::reset);
+        }
+    }
+
+    @Override
+    public void discard() {
+        if (!isSent) {
+            stop();
+        } else if (!over) {
+            over = true;
+            stream.onSuccess(open -> {
+                open.send(ProxyMessageCodec.write(new Local.CancelGeneration("", true)));
+                vertx.setTimer(DISCARD_MILLIS, _ -> open.reset());
+            });
+        }
+    }
+}

@@ -1,0 +1,223 @@
+package shoal.verticles.api.routing;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServer;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.serving.Users;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.SameOriginCheck;
+import shoal.verticles.api.requests.InFlightRequests;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.quic.QuicEndpoint;
+
+/** One coordinator asks another, over QUIC on loopback, for what its HTTP server says. */
+class CoordinatorProxyServerTest {
+    private static final int CHUNK_BYTES = 100;
+    private static final int MOST_CHUNKS = 80;
+    private static final int ROUNDS = 5;
+
+    private final Vertx vertx = Vertx.vertx();
+    private final List<QuicEndpoint> opened = new ArrayList<>();
+
+    @AfterEach
+    void close() {
+        opened.forEach(endpoint -> await(endpoint.close().otherwiseEmpty()));
+        await(vertx.close());
+    }
+
+    /** The HTTP server is done before all of it has left by QUIC, at another place each time. */
+    @Test
+    @Tag("deep")
+    @Tag("clients")
+    void answersOfAnyLengthArriveWhole() {
+        HttpServer http = await(vertx.createHttpServer()
+                .requestHandler(request -> {
+                    request.response().setChunked(true);
+                    for (int i = Integer.parseInt(request.getParam("chunks")); i > 0; i--) {
+                        request.response().write(Buffer.buffer(new byte[CHUNK_BYTES]));
+                    }
+                    request.response().end();
+                })
+                .listen(0, "127.0.0.1"));
+        QuicEndpoint server = open();
+        serve(server, http);
+        QuicEndpoint client = open();
+        for (int i = 0; i < ROUNDS * MOST_CHUNKS; i++) {
+            int chunks = i % MOST_CHUNKS;
+            assertEquals((long) chunks * CHUNK_BYTES, await(ask(client, server, "/v1/?chunks=" + chunks)));
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"ASK", "COMPUTE", "COORDINATE"})
+    void theRequestOfAMemberThatMayNotCoordinateIsMarked(Right right) {
+        Promise<String> user = Promise.promise();
+        String person = Users.PERSON + "0123456789abcdef";
+        Promise<Boolean> marked = Promise.promise();
+        HttpServer http = await(vertx.createHttpServer()
+                .requestHandler(request -> {
+                    marked.complete(CoordinatorProxyServer.asksOnly(request));
+                    user.complete(request.getHeader(SameOriginCheck.FORWARDED).split(" ", 2)[1]);
+                    request.response().end();
+                })
+                .listen(0, "127.0.0.1"));
+        PeerConnection member = answering(
+                PeerConnection.class,
+                Map.of(
+                        "right",
+                        right,
+                        "isTrusted",
+                        true,
+                        "has",
+                        true,
+                        "isCoordinatorOf",
+                        right == Right.COORDINATE,
+                        "id",
+                        new NodeId(Hash256.ZERO),
+                        "cluster",
+                        new ProfileReader().read().cluster().name()));
+        var ask = new Frame.DoorAsk("GET", "/v1/", "", person, ByteBuffer.allocate(0));
+        FrameStream stream = answering(FrameStream.class, Map.of("peer", member, "onFrame", ask, "isFull", false));
+        serve(answering(Peers.class, Map.of("onStream", stream)), http);
+        assertEquals(right != Right.COORDINATE, await(marked.future()));
+        assertEquals(right == Right.COORDINATE, Users.mayRead(await(user.future()), person));
+        assertEquals(person, Users.who(await(user.future())));
+    }
+
+    @Test
+    void aPrivateSwarmTakesNoJobFromAMember() {
+        PeerConnection member =
+                answering(PeerConnection.class, Map.of("right", Right.COMPUTE, "isCoordinatorOf", true));
+        var refusals = new ArrayList<Object>();
+        FrameStream stream = answering(
+                FrameStream.class,
+                Map.of(
+                        "peer",
+                        member,
+                        "onFrame",
+                        ProxyMessageCodec.write(new Local.FinishGeneration("")),
+                        "refuse",
+                        refusals));
+        var metrics = new ApiMetrics();
+        new CoordinatorProxyServer(
+                        vertx,
+                        answering(Peers.class, Map.of("onStream", stream)),
+                        new ProfileReader().read(),
+                        null,
+                        () -> 0,
+                        new LocalJobSubmitter(CommandBus.install(vertx), metrics),
+                        new InFlightRequests(),
+                        metrics)
+                .privateWhen(() -> true)
+                .start();
+        assertEquals(List.of(ErrorCode.NOT_ALLOWED), refusals);
+    }
+
+    /** Each method returns the value under its name, or hands it to its handler. A list there gets its first argument. */
+    @SuppressWarnings("unchecked")
+    private static <T> T answering(Class<T> type, Map<String, Object> values) {
+        return type.cast(java.lang.reflect.Proxy.newProxyInstance(
+                type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
+                    Object value = values.get(method.getName());
+                    if (value instanceof List<?> calls) {
+                        ((List<Object>) calls).add(arguments[0]);
+                        return null;
+                    }
+                    if (value != null
+                            && arguments != null
+                            && arguments[arguments.length - 1] instanceof Consumer<?> handler) {
+                        ((Consumer<Object>) handler).accept(value);
+                        return null;
+                    }
+                    return value;
+                }));
+    }
+
+    /** @return how many bytes the answer has */
+    private static Future<Long> ask(QuicEndpoint client, QuicEndpoint server, String path) {
+        Promise<Long> whole = Promise.promise();
+        client.connect(server.contact())
+                .compose(peer -> peer.open(StreamKind.DOOR))
+                .onFailure(whole::tryFail)
+                .onSuccess(stream -> {
+                    var bytes = new long[1];
+                    stream.onClose(() -> whole.tryFail("it broke after " + bytes[0] + " bytes"));
+                    stream.onEnd(() -> {
+                        whole.tryComplete(bytes[0]);
+                        stream.end();
+                    });
+                    stream.onFrame(frame -> {
+                        if (frame instanceof Frame.DoorBytes(ByteBuffer some)) {
+                            bytes[0] += some.remaining();
+                        }
+                    });
+                    stream.send(new Frame.DoorAsk("GET", path, "", "127.0.0.1", ByteBuffer.allocate(0)));
+                });
+        return whole.future();
+    }
+
+    private QuicEndpoint open() {
+        var settings = new QuicEndpoint.Settings(
+                new Endpoint("127.0.0.1", 0),
+                List.of(),
+                Role.COORDINATOR,
+                new ProfileReader().read().cluster().name(),
+                null,
+                "test",
+                QuicEndpoint.PROTOCOL);
+        QuicEndpoint endpoint = await(QuicEndpoint.open(vertx, Identity.create(), settings));
+        opened.add(endpoint);
+        return endpoint;
+    }
+
+    private static <T> T await(Future<T> future) {
+        return future.toCompletionStage()
+                .toCompletableFuture()
+                .orTimeout(60, TimeUnit.SECONDS)
+                .join();
+    }
+
+    private void serve(Peers peers, HttpServer http) {
+        var metrics = new ApiMetrics();
+        var own = new LocalJobSubmitter(CommandBus.install(vertx), metrics);
+        new CoordinatorProxyServer(
+                        vertx,
+                        peers,
+                        new ProfileReader().read(),
+                        null,
+                        http::actualPort,
+                        own,
+                        new InFlightRequests(),
+                        metrics)
+                .start();
+    }
+}

@@ -1,0 +1,173 @@
+package shoal.verticles.swarmstate;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.VerticleBase;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.ClusterSummary;
+import shoal.codec.models.Supply;
+import shoal.codec.residency.Report;
+import shoal.codec.residency.Residency;
+import shoal.codec.residency.ResidencyEffect;
+import shoal.codec.residency.ResidencyInput;
+import shoal.codec.residency.SwarmPicture;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.config.Profile;
+import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+
+/** Drives the process's {@link Residency}: it carries the reports, and tells the picture to all who ask. One event loop. */
+public final class ClusterStateVerticle extends VerticleBase {
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+
+    private final Peers peers;
+    private final CommandBus bus;
+    private final Residency residency;
+    private final CoordinatorPoller polled;
+    private final Deque<Promise<Void>> looks = new ArrayDeque<>();
+    private MachineDriver<ResidencyInput, ResidencyEffect> driver;
+
+    /** @param memoryBytes what the process gives to models */
+    @SuppressWarnings("NullAway.Init") // the driver needs the verticle's context
+    public ClusterStateVerticle(Peers peers, CommandBus bus, Profile profile, long memoryBytes) {
+        this.peers = peers;
+        this.bus = bus;
+        residency = new Residency(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes).watchingFiles();
+        polled = new CoordinatorPoller(peers, bus, profile, this::picture, this::feed);
+    }
+
+    @Override
+    public Future<?> start() {
+        driver = new MachineDriver<>(vertx, residency, new ResidencyInput.Tick(), this::carryOut);
+        bus.listen(Addresses.PICTURE_NEWS, this::feed);
+        bus.listen(Addresses.MEMORY_OFFERED, bytes -> {
+            residency.offer(bytes);
+            feed(new ResidencyInput.Tick());
+        });
+        bus.answerLocally(
+                Addresses.PICTURE, look -> later(() -> look).compose(this::look).compose(_ -> later(this::picture)));
+        peers.onStream(
+                StreamKind.MEMBERS,
+                Frame.Residency.class::isInstance,
+                stream -> stream.onFrame(frame -> answer(stream, frame)));
+        peers.onPeer(this::stirred);
+        peers.onPeerLost(this::stirred);
+        return Future.succeededFuture();
+    }
+
+    @Override
+    public Future<?> stop() {
+        driver.stop();
+        return Future.succeededFuture();
+    }
+
+    private SwarmPicture picture() {
+        return residency.picture(MachineDriver.nowNanos());
+    }
+
+    private Future<?> look(ResidencyInput.Look look) {
+        feed(look);
+        if (!look.confirms()) {
+            polled.refresh();
+            return Future.succeededFuture();
+        }
+        looks.add(Promise.promise());
+        return Future.all(looks.getLast().future(), polled.poll());
+    }
+
+    /** Inputs come on the context and on its duplicates. All are queued, so that none overtakes another. */
+    private void feed(ResidencyInput input) {
+        context.runOnContext(_ -> driver.feed(input));
+    }
+
+    /** Reads the state after all inputs so far. */
+    private <T> Future<T> later(Supplier<T> query) {
+        return Future.future(done -> context.runOnContext(_ -> done.complete(query.get())));
+    }
+
+    private void stirred(PeerConnection peer) {
+        if (peer.role() != Role.CLIENT) {
+            feed(new ResidencyInput.Stirred(peer.id()));
+            polled.stirred(peer);
+        }
+    }
+
+    private void answer(FrameStream stream, Frame frame) {
+        if (!stream.peer().right().includes(Right.ASK)) {
+            stream.refuse(ErrorCode.NOT_ALLOWED, "only members that may ask are told what is loaded.");
+            return;
+        }
+        Future.succeededFuture(frame)
+                .map(told -> heard(stream.peer(), told))
+                .compose(_ -> later(() -> residency
+                        .report(MachineDriver.nowNanos())
+                        .toFrame(residency.summary(MachineDriver.nowNanos()))))
+                .onSuccess(own -> stream.send(own).onSuccess(_ -> stream.end()))
+                .onFailure(failure -> stream.refuse(ErrorCode.MALFORMED, "that is no report: " + failure.getMessage()));
+    }
+
+    private Report heard(PeerConnection from, Frame frame) {
+        Report report = Report.of((Frame.Residency) frame);
+        if (from.right() == Right.COORDINATE) {
+            bus.tell(Addresses.RUNNERS, report.runners());
+            ClusterSummary summary = Report.summaryOf((Frame.Residency) frame);
+            context.runOnContext(_ -> residency.hear(from.id(), summary, MachineDriver.nowNanos()));
+        }
+        feed(new ResidencyInput.Heard(from.id(), report));
+        return report;
+    }
+
+    private void carryOut(ResidencyEffect effect) {
+        switch (effect) {
+            case ResidencyEffect.Exchange(NodeId with, Report report) -> call(with, peer -> exchange(peer, report));
+            case ResidencyEffect.Probe(NodeId machine) -> call(machine, this::ping);
+            case ResidencyEffect.AskSupply(String file) ->
+                bus.ask(Addresses.SUPPLY, file)
+                        .otherwise(Supply.AT_HAND)
+                        .onSuccess(supply -> feed(new ResidencyInput.Supplied(file, supply)));
+            case ResidencyEffect.Confirmed() -> looks.removeFirst().complete();
+            case ResidencyEffect.Start _,
+                    ResidencyEffect.Steer _,
+                    ResidencyEffect.Stop _,
+                    ResidencyEffect.Keep _,
+                    ResidencyEffect.Admit _,
+                    ResidencyEffect.Wait _,
+                    ResidencyEffect.Refuse _ -> bus.tell(Addresses.DECISIONS, effect);
+        }
+    }
+
+    /** A machine that is connected and refuses may still be starting, so it gets the whole time for its reply. */
+    private void call(NodeId machine, Consumer<PeerConnection> question) {
+        peers.connect(machine)
+                .onSuccess(question::accept)
+                .onFailure(_ -> feed(new ResidencyInput.Unreachable(machine)));
+    }
+
+    private void exchange(PeerConnection peer, Report own) {
+        if (peer.has(Feature.RESIDENCY)) {
+            peer.ask(StreamKind.MEMBERS, own.toFrame(), ASK_TIMEOUT).map(reply -> heard(peer, reply));
+        } else {
+            ping(peer);
+        }
+    }
+
+    private void ping(PeerConnection peer) {
+        peer.ask(StreamKind.DHT, new Frame.Ping(), ASK_TIMEOUT)
+                .onSuccess(_ -> feed(new ResidencyInput.Answered(peer.id())));
+    }
+}
